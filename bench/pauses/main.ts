@@ -4,7 +4,7 @@ import { BIN } from "../../e2e/harness/gateway.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
 import { amqp10, close, commit, evict, expiry, reject, remote, requeue, takeover } from "./messages.ts";
-import { bindings, broadcast, definitions, ENTITY, queues, servicebus, spread } from "./objects.ts";
+import { bindings, broadcast, deadLetterKeys, definitions, ENTITY, queues, servicebus, spread } from "./objects.ts";
 import { type Measurement, Stage } from "./stage.ts";
 
 interface Scenario {
@@ -28,6 +28,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   queues: { run: queues, sizes: OBJECTS },
   spread: { run: spread, sizes: [100, 1_000] },
   bindings: { run: bindings, sizes: OBJECTS },
+  health: { run: deadLetterKeys, sizes: [2_000] },
   definitions: { run: definitions, sizes: [45_000, 450_000] },
   servicebus: { run: servicebus, sizes: OBJECTS },
   broadcast: { run: broadcast, sizes: [500] },

@@ -9,6 +9,8 @@ import { type Stage, waitUntil } from "./stage.ts";
 export const ENTITY = "entity";
 /** Long enough for every queue to get an owner and to read its head. */
 const WATCH_MS = 8_000;
+/** The longest pause between two health checks, and some. */
+const HEALTH_CHECK_MS = 65_000;
 const SPREAD_MESSAGES = 1_000;
 
 function openConnection({ port }: Stage, sessionSize: number = 2_048): Connection {
@@ -83,6 +85,21 @@ export async function bindings(stage: Stage, count: number): Promise<void> {
     }),
   );
   await stage.row("delete that queue", () => stage.http("DELETE", "/api/queues/%2F/all"));
+}
+
+/** Each queue has its own dead-letter key, and its own pattern for that key. The row lasts for at least one health check. */
+export async function deadLetterKeys(stage: Stage, count: number): Promise<void> {
+  const keys = Array.from({ length: count }, (_, index) => `dead.orders.tenant-${index}`);
+  await stage.http("POST", "/api/definitions", {
+    exchanges: [{ name: "dlx", type: "topic", durable: true }],
+    queues: keys.map((key) => ({
+      name: key,
+      durable: true,
+      arguments: { "x-dead-letter-exchange": "dlx", "x-dead-letter-routing-key": key },
+    })),
+    bindings: keys.map((key) => ({ source: "dlx", destination: key, routing_key: `${key}.#` })),
+  });
+  await stage.row("health check of queues with dead-letter patterns", () => sleep(HEALTH_CHECK_MS));
 }
 
 /** The last binding is refused, so the row measures the parsing and planning of a huge file. */

@@ -79,7 +79,7 @@ groups:
           description: "It has had ready messages and a consumer with credit for 30 seconds."
 
       - alert: AmqpDueMessageLate
-        expr: max by (job, namespace, vhost, queue, exchange, entity) (amqp_due_message_late) > 0
+        expr: max by (job, namespace, vhost, queue, exchange, entity) (amqp_due_message_late or amqp_trouble{kind="due-message-late"}) > 0
         labels: { severity: warning }
         annotations:
           summary: "A message for {{ $labels.queue }}{{ $labels.exchange }}{{ $labels.entity }} is more than 30 seconds late"

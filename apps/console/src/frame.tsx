@@ -23,15 +23,18 @@ export function Frame(): JSX.Element {
   const view = viewOf(route);
   const { Content, item: [noun, Item] = [], hasVhost = false } = view;
   const [chosen, name] = hasVhost ? route.parts.slice(1) : [undefined, route.parts[1]];
-  const { data: known } = useLive<Capabilities>("capabilities", 30_000);
+  const { data: known, error: capabilitiesError } = useLive<Capabilities>("capabilities", 30_000);
   const { data: me } = useLive<{ readonly name: string }>("whoami", 0);
   const capabilities = known ?? NO_CAPABILITIES;
   const { data: vhosts, error } = useLive<readonly { readonly name: string }[]>("vhosts?columns=name", 0);
   const { data: { name: cluster } = { name: "amqp" } } = useLive<{ readonly name: string }>("cluster-name", 0);
   const health = useHealth(capabilities.status);
   const [last, setLast] = useState<string>();
+  // A monitoring user also sees the virtual hosts that it may not use.
+  const first = vhosts?.find(({ name }) => capabilities.vhosts?.includes(name)) ?? vhosts?.[0];
+  const isLoaded = (vhosts ?? error) !== undefined && (known ?? capabilitiesError) !== undefined;
   // Undefined until the user's virtual hosts are known.
-  const vhost = chosen ?? last ?? vhosts?.[0]?.name ?? ((vhosts ?? error) === undefined ? undefined : "/");
+  const vhost = chosen ?? last ?? (isLoaded ? (first?.name ?? "/") : undefined);
   useEffect(() => setLast((before) => chosen ?? before), [chosen]);
   // The lists begin with all virtual hosts, as the overview's totals do, and then follow the last list that was shown.
   const [wantsAll, setWantsAll] = useState(true);

@@ -167,6 +167,45 @@ it("the command and a policymaker mute a warning without the profile, until its 
   await expect.poll(async () => JSON.parse((await run("mute list")).out), POLL).toEqual([]);
 });
 
+it("status groups one warning on many queues, and a pattern mutes them, also later ones", async () => {
+  const { http, warnings, run, channel } = await deploy(PROFILE);
+  const hang = async (queue: string): Promise<void> => {
+    await channel.assertQueue(queue);
+    await burst(channel, queue, 2, 1);
+    await channel.consume(queue, () => undefined);
+  };
+  for (let device = 1; device <= 6; device++) await hang(`device.${device}`);
+  await expect.poll(async () => (await http.get("status")).troubles, POLL).toHaveLength(6);
+  const { out } = await run("status");
+  expect(out.match(/consumers-stuck/g)).toHaveLength(1);
+  expect(out).toContain("for 5 more: device.2, device.3");
+  expect((await http.ask("PUT", "mutes/%2F/queue-pattern/(/consumers-stuck", {})).status).toBe(400);
+  expect(await run("mute set consumers-stuck --queue ^device[.] --pattern")).toMatchObject({ code: 0 });
+  for (const queue of ["device.7", "my.device.8"]) await hang(queue);
+  await expect.poll(() => http.get("hints?queue=device.7"), POLL).toMatchObject([{ muted: true }]);
+  await expect
+    .poll(async () => (await http.get("status")).troubles, POLL)
+    .toMatchObject([{ labels: { queue: "my.device.8" } }]);
+  expect(await http.get("mutes")).toMatchObject([{ type: "queue-pattern", name: "^device[.]" }]);
+  expect((await http.ask("DELETE", "mutes/%2F/queue-pattern/%5Edevice%5B.%5D/consumers-stuck")).status).toBe(204);
+  await expect.poll(warnings, POLL).toContain("device.7");
+});
+
+it("overdue messages behind a long delay, and a user near its limit, are warnings", async () => {
+  const { http, gateway, channel, warnings } = await deploy(PROFILE);
+  await channel.assertQueue("work");
+  await channel.consume("work", () => undefined, { noAck: true });
+  for (const [queue, expirations] of Object.entries({ blocked: [86_400_000, 10], patient: [3_600_000, 86_400_000] })) {
+    await channel.assertQueue(queue, { deadLetterExchange: "", deadLetterRoutingKey: "work" });
+    for (const expiration of expirations) channel.sendToQueue(queue, Buffer.from("m"), { expiration });
+  }
+  await expect.poll(warnings, POLL).toMatch(/^due-message-late.*queue blocked .* overdue/);
+  await http.ask("PUT", "user-limits/admin/max-connections", { value: 20 });
+  for (let count = 0; count < 16; count++) await open(gateway, "leak");
+  await expect.poll(warnings, POLL).toMatch(/limit-near.*The user admin has 1\d of its 20 connections/);
+  expect(await warnings()).not.toContain("patient");
+});
+
 it.skipIf(withoutBrowser)("the page groups repeats, shows a consumer's last error, and mutes its warning", async () => {
   const { leader, gateway, http, channel } = await deploy(PROFILE);
   await channel.assertQueue("mail");

@@ -39,6 +39,7 @@ function snapshot(parts: object): Snapshot {
     vhost: "/",
     at: 0,
     nats: undefined,
+    users: [],
     limits: { maxConnections: undefined, maxQueues: undefined },
     ...Object.fromEntries(lists.map((name) => [name, []])),
     ...parts,

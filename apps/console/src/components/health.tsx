@@ -9,7 +9,7 @@ import { Icon } from "./icons.tsx";
 import { Trouble } from "./table.tsx";
 
 const POLL_INTERVAL_MS = 5_000;
-/** Further troubles of one kind are folded away. */
+/** If a kind has more troubles, one of them stands for the others, which are folded away. */
 const MAX_OPEN_OF_KIND = 5;
 
 type Link = readonly [text: string, address: string];
@@ -88,7 +88,7 @@ export function Health({ health: { data, error }, here, Action }: HealthProps): 
           .map((each) => (
             <Card key={JSON.stringify([each.labels, each.connection])} trouble={each} here={here} Action={Action} />
           ));
-        const folded = cards.splice(MAX_OPEN_OF_KIND);
+        const folded = cards.length > MAX_OPEN_OF_KIND ? cards.splice(1) : [];
         return [
           cards,
           folded.length > 0 && (
@@ -116,7 +116,7 @@ export function Hints({ of }: { readonly of: Finding["labels"] }): JSX.Element |
           <p>
             <span class="badge">{muted ? "Muted" : "Hint"}</span> {sentence(text)}
           </p>
-          {!muted && <p class="faint">This may be intended. Otherwise: {sentence(remedy)}</p>}
+          {!muted && <p class="faint">This may be intended. {sentence(remedy)}</p>}
         </div>
       ))}
     </div>

@@ -40,13 +40,20 @@ function MuteAction({
       tag="policymaker"
       run={async (form) => {
         const minutes = form.text("minutes");
-        await send("PUT", pathOf("mutes", vhost, type, name, form.text("kind")), {
+        const pattern = form.text("pattern");
+        const [ofType, names] = pattern === "" ? [type, name] : [`${type}-pattern`, pattern];
+        await send("PUT", pathOf("mutes", vhost, ofType, names, form.text("kind")), {
           after: minutes === "" ? null : 60 * Number(minutes),
         });
-        return `Muted ${form.text("kind")} for the ${type} ${name}.`;
+        return `Muted ${form.text("kind")} for the ${ofType} ${names}.`;
       }}
     >
       <Field name="kind" label="Warning" value={kind} options={kinds[type] ?? []} />
+      <Field
+        name="pattern"
+        label="For all names that match"
+        hint="A regular expression. Leave it empty for only this name."
+      />
       <Field name="minutes" label="Still warn after (minutes)" type="number" hint="Leave it empty to never warn." />
       <p>A muted warning raises no alert, and does not count for the status.</p>
     </Action>

@@ -23,14 +23,17 @@ const TYPES = {
 };
 
 export function addMutes(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
-  const group = line.command("mute").description("mute a health warning for one object, or lengthen its period");
+  const group = line
+    .command("mute")
+    .description("mute a health warning for an object or a pattern of names, or lengthen its period");
   const add = (usage: string, description: string, example: string): Command => {
     const command = group
       .command(usage)
       .description(description)
       .addHelpText("after", examples(`amqp-gateway mute ${example}`));
-    if (usage !== "list") for (const [type, about] of Object.entries(TYPES)) command.option(`--${type} <name>`, about);
-    return command;
+    if (usage === "list") return command;
+    for (const [type, about] of Object.entries(TYPES)) command.option(`--${type} <name>`, about);
+    return command.option("--pattern", "the name is a regular expression, which also covers later objects");
   };
 
   const list = add("list", "print the muted warnings of one virtual host", "list").option(
@@ -85,7 +88,7 @@ function targetOf(kind: string, command: Command): MuteTarget {
   if (type === undefined || other !== undefined)
     throw new BootError("a mute has exactly one object", "give one of --queue, --exchange, --entity and --client");
   if (type === "entity" && options.vhost !== "/") throw new BootError("an entity has no vhost", "leave out --vhost");
-  return { kind, type, name: options[type] ?? "" };
+  return { kind, type: options.pattern ? `${type}-pattern` : type, name: options[type] ?? "" };
 }
 
 function explain(error: unknown): never {

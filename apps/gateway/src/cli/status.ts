@@ -7,6 +7,7 @@ import { escapeLine, print, printJson } from "./output.ts";
 import { Interrupted, type Place, placesOf, visit, withNats } from "./visit.ts";
 
 /** The exit codes are those of a Nagios plugin. */
+const MAX_LISTED_OF_KIND = 5;
 const STATES = ["ok", "warning", "critical"] as const;
 
 const PROBE_TIMEOUT_MS = 1_500;
@@ -53,11 +54,28 @@ async function read(place: Place): Promise<Health> {
   }
 }
 
+/** Joins the warnings of one kind if it affects many queues. */
+function grouped(troubles: readonly Trouble[]): readonly (readonly [Trouble, ...Trouble[]])[] {
+  const groups = Map.groupBy(troubles, (each) => (placeOf(each) === undefined ? each : each.kind));
+  return [...groups.values()].flatMap(([first, ...others]) => {
+    if (first === undefined) return [];
+    return others.length < MAX_LISTED_OF_KIND
+      ? [first, ...others].map((each): [Trouble] => [each])
+      : [[first, ...others]];
+  });
+}
+
+function placeOf({ labels: { vhost = "/", queue, entity } }: Trouble): string | undefined {
+  return queue === undefined || vhost === "/" ? (queue ?? entity) : `${queue} (vhost ${vhost})`;
+}
+
 function printHealth({ gateways, streams, troubles }: Health): void {
   const line = (title: string, text: string): string => `${title.padEnd(10)}${escapeLine(text)}`;
   if (troubles.length === 0) print(line("ok", "no health warnings"), "green");
-  for (const { severity, kind, text, remedy, last_error: error } of troubles) {
+  for (const [{ severity, kind, text, remedy, last_error: error }, ...alike] of grouped(troubles)) {
     print(line(severity, `${kind}: ${text}`), severity === "critical" ? "red" : "yellow");
+    if (alike.length > 0)
+      print(line("", `the same warning for ${alike.length} more: ${alike.map(placeOf).join(", ")}`));
     if (error !== undefined) print(line("", `last error: ${error}`));
     print(line("", `remedy: ${remedy}`));
   }

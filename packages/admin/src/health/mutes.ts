@@ -1,11 +1,14 @@
-/** Mutes one kind of warning for one object, for the management API and the command. */
+/** Mutes one kind of warning for one object or a pattern of names, for the management API and the command. */
 import type { Inspector, Mute } from "@amqp/core/ports";
-import type { Management } from "@amqp/protocols";
+import { type Management, Matcher } from "@amqp/protocols";
 import type { ServiceBusExplorer } from "@amqp/servicebus";
 import { MUTABLE_KINDS } from "./mutable.ts";
 import { isCritical } from "./troubles.ts";
 
 const MAX_NAME_LENGTH = 400;
+
+/** The end of a type whose name is a regular expression, as in `queue-pattern`. */
+const PATTERN = "-pattern";
 
 export type MuteTarget = Readonly<Record<"kind" | "type" | "name", string>>;
 type Entities = Pick<ServiceBusExplorer, "createdAt"> | undefined;
@@ -20,16 +23,22 @@ export class MuteError extends Error {
 }
 
 /** Identifies a mute within its virtual host. The names of Service Bus entities ignore case. */
-export function muteKey({ kind, type, name }: MuteTarget): string {
+export function muteKey({ kind, type, name, isPattern }: MuteTarget & Pick<Mute, "isPattern">): string {
+  if (isPattern) return `${kind} ${type}${PATTERN} ${name}`;
   return `${kind} ${type} ${type === "entity" ? name.toLowerCase() : name}`;
 }
 
+/** Returns the type of the objects that a mute's type stands for. */
+export function objectTypeOf(type: string): string {
+  return type.endsWith(PATTERN) ? type.slice(0, -PATTERN.length) : type;
+}
+
 async function idOf(
-  { type, name }: Pick<Mute, "type" | "name">,
+  { type, name, isPattern }: Pick<Mute, "type" | "name" | "isPattern">,
   inspector: Inspector,
   entities: Entities,
 ): Promise<number | undefined> {
-  if (type === "client" || (type === "exchange" && name === "amq.default")) return 0;
+  if (isPattern || type === "client" || (type === "exchange" && name === "amq.default")) return 0;
   return type === "entity" ? await entities?.createdAt?.(name) : inspector.idOf?.(type, name);
 }
 
@@ -46,10 +55,20 @@ export async function readMutes(inspector: Inspector, entities: Entities): Promi
 
 /** A mute with the field names of the management API. */
 export function muteToJson(
-  { kind, type, name, afterMs }: Mute,
+  { kind, type, name, isPattern, afterMs }: Mute,
   vhost: string,
-): Pick<Mute, keyof MuteTarget> & { readonly vhost: string; readonly after: number | null } {
-  return { vhost, type, name, kind, after: afterMs === undefined ? null : afterMs / 1000 };
+): Pick<Mute, "kind" | "name"> & {
+  readonly type: Mute["type"] | `${Mute["type"]}-pattern`;
+  readonly vhost: string;
+  readonly after: number | null;
+} {
+  return {
+    vhost,
+    type: isPattern ? `${type}${PATTERN}` : type,
+    name,
+    kind,
+    after: afterMs === undefined ? null : afterMs / 1000,
+  };
 }
 
 /** Mutes the warning, or gives it a period of `after` seconds. @throws MuteError */
@@ -59,15 +78,19 @@ export async function setMute(
   target: MuteTarget & { readonly after?: number | null | undefined },
 ): Promise<void> {
   const { kind, name, after } = target;
-  const type = checkTarget(target);
+  const type = checkTarget({ ...target, type: objectTypeOf(target.type) });
+  const pattern = type === target.type ? {} : ({ isPattern: true } as const);
+  if (type !== target.type && Matcher.of(name) === undefined)
+    throw new MuteError("invalid", `${JSON.stringify(name)} is not a regular expression`);
   await management.sync();
-  const id = await idOf({ type, name }, management.inspector, entities);
+  const id = await idOf({ type, name, ...pattern }, management.inspector, entities);
   if (id === undefined) throw new MuteError("missing", `there is no ${type} ${JSON.stringify(name)}`);
   const known = management.inspector.mutes?.().find((each) => muteKey(each) === muteKey(target));
   await change(management, "set", {
     kind,
     type,
     name: known?.name ?? name,
+    ...pattern,
     id,
     afterMs: after ? 1000 * after : undefined,
   });
@@ -85,7 +108,10 @@ export async function clearMute(management: Management, target: MuteTarget): Pro
 function checkTarget({ kind, type, name }: MuteTarget): Mute["type"] {
   if (isCritical(kind)) throw new MuteError("invalid", `${kind} is critical, and cannot be muted`);
   if (!Object.hasOwn(MUTABLE_KINDS, type))
-    throw new MuteError("invalid", `the type must be one of ${Object.keys(MUTABLE_KINDS).join(", ")}`);
+    throw new MuteError(
+      "invalid",
+      `the type must be one of ${Object.keys(MUTABLE_KINDS).join(", ")}, optionally with ${PATTERN}`,
+    );
   const kinds = MUTABLE_KINDS[type as Mute["type"]];
   if (!kinds.includes(kind))
     throw new MuteError("invalid", `the warning for this ${type} must be one of ${kinds.join(", ")}`);

@@ -147,7 +147,7 @@ export class Model {
   }
 
   mute(mute: Omit<Mute, "id">): void {
-    this.#mutes.push({ ...mute, id: 0 });
+    this.#mutes.push(real({ ...mute, id: 0 }));
   }
 
   consume(name: string, prefetch: number, handle: Handler): Worker {
@@ -164,6 +164,15 @@ export class Model {
     };
     queue.consumers.add(consumer);
     return consumer;
+  }
+
+  /** Takes one message with `basic.get`. */
+  get(name: string, handle: Handler): void {
+    const queue = this.#queues.get(name) as Queue;
+    const worker = this.consume(name, 1, handle);
+    if (queue.ready.length > 0) queue.traffic.got++;
+    this.#deliver(queue);
+    worker.close();
   }
 
   /** Lets one second pass. */
@@ -310,8 +319,10 @@ export class Model {
       mutes: () => this.#mutes,
       idOf: () => 0,
       exchanges: () => [...this.#exchanges].map(([name, kind]) => ({ name, kind, alternate: undefined })),
-      bindings: () =>
-        this.#bindings.flatMap((each) => (each.isToQueue ? { arguments: "", ...each, queue: each.target } : [])),
+      bindings: (queue?: string) =>
+        this.#bindings.flatMap((each) =>
+          each.isToQueue && each.target === queue ? { arguments: "", ...each, queue: each.target } : [],
+        ),
       exchangeBindings: () =>
         this.#bindings.flatMap(({ exchange, target, key, isToQueue }) =>
           isToQueue ? [] : { source: exchange, destination: target, key, arguments: "" },
@@ -355,6 +366,8 @@ export class Model {
       entities: async () => entities.map(toStatus),
       deferredIn: async (path: string) => this.#queues.get(path)?.deferred ?? 0,
       serviceBus: undefined,
+      users: undefined,
+      manage: async () => undefined,
     });
   }
 }
@@ -395,6 +408,7 @@ function toReport({
     waitingDeadLetters: waiting,
     counters: {
       ...traffic,
+      removed: 0,
       returns: real({ ...traffic.returns }),
       discards: real({ ...discards }),
       deadLettered: real({ ...deadLettered }),

@@ -204,6 +204,16 @@ export const HEALTHY: Readonly<Record<string, Story>> = {
       when(() => b.now >= ONSET && b.now < ONSET + 20, nack),
     ),
   "a queue keeps only the latest values": (b) => fill(b, { maxLength: 10 }),
+  "a dashboard reads the latest value, and requeues it": (b) => {
+    fill(b, { maxLength: 1, each: 300 });
+    b.every(10, () => b.get("work", requeue));
+  },
+  "each job is returned until its input is ready, and then succeeds": (b) =>
+    serve(
+      b,
+      when(({ attempt }) => attempt <= 24, takes(b, 5, nack)),
+      { each: 45 },
+    ),
   "telemetry expires unread": (b) => fill(b, { ttl: 30_000 }),
   "a subscriber with a temporary queue leaves": (b) => {
     b.queue("tab", { exclusive: true });
@@ -394,6 +404,20 @@ export const INCIDENTS: Readonly<Record<string, Row>> = {
       b.exchange("Placed", "fanout", { events: "" });
       b.every(2, () => b.publish("Placed", ""));
       b.after(ONSET, () => b.deleteQueue("work"));
+    },
+  ],
+  "a temporary queue is declared again without its binding": [
+    "messages-unroutable",
+    (b) => {
+      events(b, "kept", () => ["kept", "lost"]);
+      const declare = (): void => {
+        b.queue("tab", { exclusive: true });
+        b.consume("tab", 0, ack);
+      };
+      declare();
+      b.exchange("events", "topic", { tab: "lost" });
+      b.after(ONSET, () => b.deleteQueue("tab"));
+      b.after(ONSET + 15, declare);
     },
   ],
   "a work queue is deleted": [

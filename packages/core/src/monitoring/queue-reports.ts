@@ -61,6 +61,7 @@ export function sum(uses: readonly QueueUse[]): ReadonlyMap<string, QueueUse> {
       got: (before.got ?? 0) + (own.got ?? 0),
       gotNoAck: (before.gotNoAck ?? 0) + (own.gotNoAck ?? 0),
       looped: (before.looped ?? 0) + (own.looped ?? 0),
+      recovered: (before.recovered ?? 0) + (own.recovered ?? 0),
       returns: addCounts(before.returns, own.returns),
       discards: addCounts(before.discards, own.discards),
       deadLettered: addCounts(before.deadLettered, own.deadLettered),

@@ -247,6 +247,8 @@ export interface QueueCounters extends DiscardsByReason {
   readonly gotNoAck?: number;
   /** The failed deliveries of messages that had already come back many times. */
   readonly looped?: number;
+  /** The acknowledgements of such messages. */
+  readonly recovered?: number;
   /** The deliveries that came back, by cause. */
   readonly returns?: Readonly<Record<string, number>> | undefined;
 }

@@ -238,9 +238,9 @@ export interface Browser {
   readonly withdrawn?: Promise<Refusal>;
   /**
    * The next ready messages, up to `count`; fewer only if there are no more at this call. Undefined: the queue was deleted,
-   * or this is closed. One call at a time.
+   * or this is closed. One call at a time. `withExpired` includes the messages that expire as soon as they reach the head.
    */
-  read(count: number): Promise<readonly Delivery[] | undefined>;
+  read(count: number, options?: { readonly withExpired?: boolean }): Promise<readonly Delivery[] | undefined>;
   /** Resolves when there may be more, at the latest after a few seconds, and not at all if `read` is called before. */
   more(): Promise<void>;
   /**

@@ -95,9 +95,13 @@ export class AmqpQueueExplorer implements QueueExplorer {
     this.#editGate = new PublishGate({ source: "client", virtualHost, client, maxBodyBytes });
   }
 
-  async *scan({ looping, sequences }: MessageSelection = {}): AsyncIterable<BrowsedMessage> {
+  async *scan({
+    looping,
+    sequences,
+    withExpired = false,
+  }: Parameters<QueueExplorer["scan"]>[0] = {}): AsyncIterable<BrowsedMessage> {
     if (looping !== true) {
-      for await (const delivery of this.#browse()) yield toBrowsed(delivery);
+      for await (const delivery of this.#browse(this.#queue, { withExpired })) yield toBrowsed(delivery);
       return;
     }
     const browser = granted(await this.#virtualHost.browse(this.#client, this.#queue));
@@ -202,14 +206,17 @@ export class AmqpQueueExplorer implements QueueExplorer {
     await this.#virtualHost.requeue(held);
   }
 
-  async *#browse(queue: string = this.#queue): AsyncIterable<Delivery> {
+  async *#browse(
+    queue: string = this.#queue,
+    options: { readonly withExpired?: boolean } = {},
+  ): AsyncIterable<Delivery> {
     const browser = granted(await this.#virtualHost.browse(this.#client, queue));
     try {
       // Batches grow, because the size of the messages is unknown at first.
       let wanted = 4;
       let largest = 0;
       for (;;) {
-        const read = await browser.read(wanted);
+        const read = await browser.read(wanted, options);
         if (read === undefined) throw new ExplorerError("not-found", `the queue '${queue}' was deleted`);
         largest = Math.max(largest, ...read.map(sizeOf));
         yield* read;

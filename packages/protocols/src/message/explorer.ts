@@ -79,7 +79,7 @@ export interface MoveOptions {
 /** Reads and moves the messages of one queue. Methods reject with an {@link ExplorerError}. */
 export interface QueueExplorer {
   /** The messages in delivery order, read in batches. Those that cannot match the selection may be left out. */
-  scan(selection?: MessageSelection): AsyncIterable<BrowsedMessage>;
+  scan(selection?: MessageSelection & { readonly withExpired?: boolean }): AsyncIterable<BrowsedMessage>;
   /** Moves the selected messages that are in the queue at the start. A message is removed only after its copy is stored. */
   move(selection: MessageSelection, target: MoveTarget, options?: MoveOptions): Promise<MoveProgress>;
 }

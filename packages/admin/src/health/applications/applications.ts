@@ -2,16 +2,19 @@
 import type { RunningBroker } from "@amqp/broker";
 import type { Inspector } from "@amqp/core/ports";
 import { SharedTopic } from "@amqp/core/ports";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import { readMutes } from "../mutes.ts";
 import type { Finding, Periods } from "./finding.ts";
+import { groupInSlices } from "./grouping.ts";
 import { type Consumed, Judge } from "./judge.ts";
 import { Muting } from "./muting.ts";
 import { readSnapshot, type Snapshot } from "./snapshot.ts";
 import { toVerdicts, type Verdicts } from "./verdicts.ts";
 
 const CONSUMED_TOPIC: SharedTopic<Consumed> = new SharedTopic("consumed-queues");
+const MAX_PEEKED_MESSAGES = 20;
 
-type Broker = Pick<RunningBroker, "inspectors" | "entities" | "serviceBus" | "deferredIn" | "manage">;
+type Broker = Pick<RunningBroker, "inspectors" | "entities" | "serviceBus" | "deferredIn" | "manage" | "users">;
 type Opened = ReturnType<Broker["inspectors"]>[number];
 
 interface Followed {
@@ -69,15 +72,18 @@ export class Applications {
     const judge = followed.judge ?? new Judge(this.#periods, followed.consumed);
     followed.judge = judge;
     followed.previous = { queues: snapshot.queues, entities: snapshot.entities, nats: snapshot.nats, at: snapshot.at };
-    const findings = await judge.judge(snapshot, opened.inspector);
+    const findings = await judge.judge(snapshot, opened.inspector, (queue) =>
+      readExpiries(broker, opened.vhost, queue),
+    );
     const grows = ({ kind, isHarm }: Finding): boolean => kind === "backlog-growing" && isHarm;
     const weigh = findings.some(grows) ? await readWeights(broker, opened, snapshot).catch(() => undefined) : undefined;
-    followed.findings = findings.map((each) => {
+    const withWeight = (each: Finding): Finding => {
       const weight = grows(each) ? weigh?.(each) : undefined;
       return weight === undefined
         ? each
         : { ...each, stream: weight.stream, growth: judge.gainOf(each) * weight.bytes };
-    });
+    };
+    followed.findings = await new Slices().map(findings, withWeight, OBJECT_COST);
     await removeStaleMutes(broker, opened);
   }
 
@@ -94,6 +100,20 @@ export class Applications {
     const isRecent = performance.now() - (followed.previous?.at ?? 0) < this.#periods.recentMs;
     followed.findings = followed.findings.filter(({ kind }) => isRecent && kind === "dead-letters-growing");
   }
+}
+
+/** See `ReadExpiries`. */
+async function readExpiries(broker: Broker, vhost: string, queue: string): Promise<readonly number[]> {
+  const management = await broker.manage(vhost);
+  const expiries: number[] = [];
+  try {
+    for await (const { time, properties } of management?.explore(queue).scan({ withExpired: true }) ?? [])
+      if (expiries.push(time + Number(properties.expiration ?? Number.POSITIVE_INFINITY)) === MAX_PEEKED_MESSAGES)
+        break;
+  } finally {
+    await management?.close();
+  }
+  return expiries;
 }
 
 /** Removes the mutes of deleted objects, whichever release has deleted those. */
@@ -117,15 +137,17 @@ async function readWeights(
     inspector.sizes?.(queues),
     entities.length > 0 ? broker.serviceBus?.explorer.sizes() : undefined,
   ]);
+  const byPath = await groupInSlices(entities, ({ path }): string | undefined => path);
+  const byName = await groupInSlices(queues, ({ name }): string | undefined => name);
   return ({ labels }) => {
-    const entity = entities.find(({ path }) => path === labels.entity);
+    const [entity] = byPath.get(labels.entity) ?? [];
     if (entity !== undefined) {
       const size = ofEntities?.get(entity.path);
       return (
         size && { stream: size.stream, bytes: size.bytes / (entity.active + entity.scheduled + entity.deadLetter) }
       );
     }
-    const queue = queues.find(({ name }) => name === labels.queue);
+    const [queue] = byName.get(labels.queue) ?? [];
     const { maxLength, maxBytes, ttl } = queue?.policy ?? {};
     if (queue === undefined || (maxLength ?? maxBytes ?? ttl) !== undefined) return undefined;
     return { stream, bytes: (ofQueues?.get(queue.name)?.storedBytes ?? 0) / (queue.ready + queue.unacked) };

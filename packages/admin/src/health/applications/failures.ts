@@ -29,6 +29,8 @@ export class Failures {
   #half: Reading;
   /** The reading since which the queue has had its present length. */
   #steady: Reading;
+  /** The latest reading with a delivery to a consumer. A client that reads with `basic.get` may requeue on purpose. */
+  #pushedAt: number = Number.NEGATIVE_INFINITY;
   #cause: Symptom["returned_by"];
 
   constructor(labels: Trouble["labels"], periods: Periods, first: Reading) {
@@ -54,12 +56,13 @@ export class Failures {
       now.at - streak.since >= ms &&
       streak.lastedMs >= 0.7 * ms &&
       streak.goesOn(now.at, periodMs);
-    const harm = lasts(this.#repeated, periodMs)
-      ? this.#repeated
-      : [this.#fruitless, this.#most].find((each) =>
-          lasts(each, each.count < MANY_FAILURES ? doubtMs : Math.min(doubtMs, 2 * periodMs)),
-        );
-    const streak = harm ?? [this.#fruitless, this.#many].find((each) => lasts(each, periodMs));
+    const streaks = [this.#repeated, this.#fruitless, this.#most];
+    const harm = streaks.find(
+      (each) =>
+        this.#pushedAt >= each.since &&
+        lasts(each, each.count < MANY_FAILURES ? doubtMs : Math.min(doubtMs, 2 * periodMs)),
+    );
+    const streak = harm ?? [this.#repeated, this.#fruitless, this.#many].find((each) => lasts(each, periodMs));
     if (streak === undefined) return this.#ofCircle(now);
     const cause = this.#cause;
     const isRetried = cause === undefined && (now.retried ?? 0) > 0;
@@ -84,6 +87,9 @@ export class Failures {
     if (cause !== undefined || now.retried !== before.retried) this.#cause = cause;
     this.#repeated.record((now.looped ?? 0) - (before.looped ?? 0), now.at);
     this.#fruitless.record(failures, now.at);
+    if (now.delivered - before.delivered > (now.got ?? 0) - (before.got ?? 0)) this.#pushedAt = now.at;
+    // Messages that succeed after many attempts were waiting for something.
+    if ((now.recovered ?? 0) > (before.recovered ?? 0)) for (const streak of [this.#repeated, this.#most]) streak.end();
     // An empty queue has given its failed messages up, unless they wait in a retry queue.
     if (now.acknowledged > before.acknowledged || (depthOf(now) + failures === 0 && !now.retried && !now.isQuorum))
       this.#fruitless.end();

@@ -7,9 +7,11 @@ import { Backlog } from "./backlog.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { Drops } from "./drops.ts";
 import type { Finding, Periods } from "./finding.ts";
+import { groupInSlices } from "./grouping.ts";
 import { nearLimits } from "./limits.ts";
 import { Losses } from "./losses.ts";
 import { keysWithoutKept, NatsConsumers, outletReadings, withOutletExchanges } from "./nats-consumers.ts";
+import { Overdue, type ReadExpiries } from "./overdue.ts";
 import { depthOf } from "./reading.ts";
 import { entityReadings, queueReadings, type Read } from "./readings.ts";
 import { lastErrorOf, Refusals } from "./refusals.ts";
@@ -23,7 +25,8 @@ export type Consumed = readonly [key: string, kind: ConsumerKind];
 
 export class Judge {
   readonly #periods: Periods;
-  readonly #routes: Routes = new Routes();
+  readonly #routes: Routes;
+  readonly #overdue: Overdue;
   readonly #deadLetters: DeadLetters = new DeadLetters();
   readonly #drops: Drops;
   readonly #losses: Losses;
@@ -38,6 +41,8 @@ export class Judge {
   constructor(periods: Periods, inherited: readonly Consumed[] = []) {
     this.#periods = periods;
     this.#inherited = new Map(inherited);
+    this.#routes = new Routes(periods.recentMs);
+    this.#overdue = new Overdue(periods);
     this.#drops = new Drops(periods);
     this.#losses = new Losses(periods, this.#routes);
     this.#unroutable = new Unroutable(periods, this.#routes);
@@ -65,29 +70,34 @@ export class Judge {
   async judge(
     snapshot: Snapshot,
     inspector: RouteSource & Pick<Inspector, "queuesFor" | "nats">,
+    readExpiries: ReadExpiries = async () => [],
   ): Promise<readonly Finding[]> {
     const { vhost, at, queues } = snapshot;
-    this.#routes.record(inspector, queues, at);
-    const roles = new Roles(queues, this.#routes, (queue) => {
+    await this.#routes.record(inspector, queues, at);
+    const roles = await Roles.infer(queues, this.#routes, (queue) => {
       const key = JSON.stringify({ vhost, queue });
       return (this.#backlogs?.get(key)?.absence.lastConsumer ?? this.#inherited.get(key)) !== undefined;
     });
     const readings = [
       ...(await queueReadings(snapshot, roles)),
-      ...entityReadings(snapshot),
+      ...(await entityReadings(snapshot)),
       ...outletReadings(snapshot),
     ];
-    const waiting = withOutletExchanges(await new Slices().run(this.#record(readings), OBJECT_COST), snapshot);
+    const waiting = withOutletExchanges(await this.#record(readings), snapshot);
     const keys = await keysWithoutKept(snapshot, inspector.nats);
     const drops = await this.#drops.judge(snapshot);
-    const withError = (finding: Finding): Finding => {
+    const dropsOf = await groupInSlices(drops, ({ labels }) => labels.queue);
+    const withContext = (finding: Finding): Finding => {
+      const [dropped] = finding.kind === "messages-dropped" ? [] : (dropsOf.get(finding.labels.queue) ?? []);
+      const text = dropped === undefined ? finding.text : `${finding.text.replace(/\.?$/, ".")} ${dropped.text}`;
       const lastedMs = at - (finding.since ?? at) + this.#periods.recentMs;
-      return { ...finding, last_error: lastErrorOf(finding.labels, snapshot, Date.now() - lastedMs) };
+      return { ...finding, text, last_error: lastErrorOf(finding.labels, snapshot, Date.now() - lastedMs) };
     };
     return [
       ...(await this.#losses.judge(snapshot, roles, inspector)),
-      ...[...waiting, ...drops].map(withError),
-      ...this.#deadLetters.judge(snapshot, roles),
+      ...(await new Slices().map([...waiting, ...drops], withContext, OBJECT_COST)),
+      ...(await this.#deadLetters.judge(snapshot, roles)),
+      ...(await this.#overdue.judge(snapshot, roles, readExpiries)),
       ...(await this.#unroutable.judge({ ...snapshot, keys }, inspector)),
       ...(await this.#natsConsumers.judge(snapshot, inspector.nats)),
       ...this.#refusals.judge(snapshot),
@@ -95,10 +105,12 @@ export class Judge {
     ];
   }
 
-  *#record(all: Read[]): Generator<void, readonly Finding[]> {
+  async #record(all: readonly Read[]): Promise<readonly Finding[]> {
     const backlogs = new Map<string, Backlog>();
-    const depth = ([, reading]: Read): number => (reading === undefined ? 0 : depthOf(reading));
-    for (const [labels, reading] of all.sort((one, other) => depth(other) - depth(one))) {
+    const byDepth = await groupInSlices(all, ([, reading]) => (reading === undefined ? 0 : depthOf(reading)));
+    const deepestFirst = Float64Array.from(byDepth.keys()).sort().reverse();
+    const findings: Finding[] = [];
+    const record = ([labels, reading]: Read): void => {
       const key = JSON.stringify(labels);
       let backlog = this.#backlogs?.get(key);
       if (reading !== undefined) {
@@ -109,9 +121,11 @@ export class Judge {
         backlog.record(reading);
       }
       if (backlog !== undefined) backlogs.set(key, backlog);
-      yield;
-    }
+      findings.push(...(backlog?.findings ?? []));
+    };
+    const sorted = [...deepestFirst].flatMap((depth) => byDepth.get(depth) ?? []);
+    await new Slices().forEach(sorted, record, OBJECT_COST);
     this.#backlogs = backlogs;
-    return [...backlogs.values()].flatMap(({ findings }) => findings);
+    return findings;
   }
 }

@@ -10,7 +10,7 @@ const MIN_LIMIT = 20;
 
 const isNear = (count: number, limit: number = 0): boolean => limit >= MIN_LIMIT && count >= NEAR_RATIO * limit;
 
-export function nearLimits({ vhost, connections, queues, gateways, limits }: Snapshot): readonly Finding[] {
+export function nearLimits({ vhost, connections, queues, gateways, limits, users }: Snapshot): readonly Finding[] {
   const findings: Finding[] = [];
   const add = (text: string, labels: Finding["labels"], more?: Partial<Finding>): void => {
     findings.push({ ...trouble("limit-near", text, labels), ...more, isHarm: true });
@@ -33,6 +33,8 @@ export function nearLimits({ vhost, connections, queues, gateways, limits }: Sna
     ["queues", queues, limits.maxQueues],
   ] as const)
     if (isNear(length, max)) add(`The vhost ${vhost} has ${length} of its ${max} ${limit}.`, { vhost, limit });
+  for (const { user, limit, count, max } of users)
+    if (isNear(count, max)) add(`The user ${user} has ${count} of its ${max} ${limit}.`, { user, limit });
   for (const { host, pid, openFiles = 0, maxFiles } of vhost === "/" ? gateways : [])
     if (isNear(openFiles, maxFiles))
       add(`The gateway on ${host} (process ${pid}) has opened ${openFiles} of its ${maxFiles} files and sockets.`, {

@@ -42,15 +42,17 @@ export function loopRemedy(
 ): string {
   const slow = cause && SLOW_CONSUMER_REMEDIES[cause];
   if (slow !== undefined) return slow;
-  const place =
-    entity !== undefined
-      ? `${toShellWord(entity)} --servicebus`
-      : `${toShellWord(queue)}${vhost === "/" ? "" : ` --vhost ${toShellWord(vhost)}`}`;
+  const name = entity ?? queue;
+  const place = entity !== undefined ? " --servicebus" : vhost === "/" ? "" : ` --vhost ${toShellWord(vhost)}`;
+  // The command would take such a name for an option.
+  const peek = name.startsWith("-")
+    ? `--looping${place} -- ${toShellWord(name)}`
+    : `${toShellWord(name)}${place} --looping`;
   const type = entity !== undefined ? "entity" : isQuorum ? "quorum" : "classic";
   const advice = type === "entity" || keepsDeadLetters === true ? prevention(cause, type) : safePrevention(type);
   const first =
     cause === "closed" ? "Find out why the consumer disconnects: a job may crash it, or block its heartbeats. " : "";
-  return `${first}If all messages fail, repair the consumer. Otherwise find the message with \`amqp-gateway queue peek ${place} --looping\`, and move it, or discard it for good: \`queue move\` and \`queue discard\` take the same arguments and its --sequence. ${advice}`;
+  return `${first}If all messages fail, repair the consumer. Otherwise find the message with \`amqp-gateway queue peek ${peek}\`, and move it, or discard it for good: \`queue move\` and \`queue discard\` take the same arguments and its --sequence. ${advice}`;
 }
 
 /** Without a dead-letter exchange, a rejection or a delivery limit would drop the message. */

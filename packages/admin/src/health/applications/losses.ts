@@ -2,10 +2,10 @@
 import type { QueueReport } from "@amqp/broker";
 import type { DiscardCount, Inspector } from "@amqp/core/ports";
 import { toName } from "@amqp/translator";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import { maxTypos } from "../../input/nearest.ts";
 import { nameOf, trouble } from "../troubles.ts";
 import { type Finding, type Periods, plural } from "./finding.ts";
-import { isMisspelling } from "./misspelling.ts";
 import { NameSearch } from "./name-search.ts";
 import type { Roles } from "./roles.ts";
 import { type Routes, routeRemedy } from "./routes.ts";
@@ -49,19 +49,33 @@ export class Losses {
     inspector: Round["inspector"],
   ): Promise<readonly Finding[]> {
     const round = { vhost, roles, inspector, search: new NameSearch() };
+    const slices = new Slices();
     const lost = new Map<string, DiscardCount>();
-    for (const each of discards.toSorted((a, b) => a.time - b.time))
-      if (each.kind === "queue" && each.outcome.startsWith("dead_letter_"))
-        lost.set(each.name, { ...each, count: each.count + (lost.get(each.name)?.count ?? 0) });
-    const waiting = queues.filter(({ waitingDeadLetters }) => waitingDeadLetters !== undefined);
-    this.#waitingSince = new Map(waiting.map(({ name }) => [name, this.#waitingSince.get(name) ?? at]));
-    const found: Promise<Finding | undefined>[] = waiting.map((queue) => this.#ofWaiting(queue, at, round));
+    const addLoss = (each: DiscardCount): void => {
+      if (each.kind !== "queue" || !each.outcome.startsWith("dead_letter_")) return;
+      const known = lost.get(each.name);
+      const latest = known !== undefined && known.time > each.time ? known : each;
+      lost.set(each.name, { ...latest, count: each.count + (known?.count ?? 0) });
+    };
+    await slices.forEach(discards, addLoss, OBJECT_COST);
+    const [before, waitingSince] = [this.#waitingSince, new Map<string, number>()];
+    this.#waitingSince = waitingSince;
+    const findings: (Finding | undefined)[] = [];
+    // The questions of a batch share one request to NATS.
+    const batch: Promise<Finding | undefined>[] = [];
     for (const queue of queues) {
       const latest = lost.get(queue.name);
+      if (queue.waitingDeadLetters !== undefined) {
+        waitingSince.set(queue.name, before.get(queue.name) ?? at);
+        batch.push(this.#ofWaiting(queue, at, round));
+      }
       if (latest !== undefined && Date.now() - latest.time < this.#periods.recentMs)
-        found.push(this.#ofLost(queue, latest, round));
+        batch.push(this.#ofLost(queue, latest, round));
+      if (slices.admit(OBJECT_COST)) continue;
+      findings.push(...(await Promise.all(batch.splice(0))));
+      await slices.wait(OBJECT_COST);
     }
-    return (await Promise.all(found)).filter((each) => each !== undefined);
+    return [...findings, ...(await Promise.all(batch))].filter((each) => each !== undefined);
   }
 
   async #ofWaiting(
@@ -98,9 +112,9 @@ export class Losses {
       outcome === "dead_letter_unroutable" &&
       roles.isDelay(queue) &&
       !roles.isTarget(queue) &&
-      !this.#isWanted(exchange, key);
+      !(await this.#isWanted(exchange, key, round));
     const isRetention =
-      obstacle === CYCLE && this.#routes.queuesOf(exchange, key).includes(name) && roles.of(queue) === "parking";
+      obstacle === CYCLE && roles.isAmong(name, this.#routes.queuesOf(exchange, key)) && roles.of(queue) === "parking";
     return {
       ...trouble("dead-letters-lost", text, labels),
       remedy: obstacle.remedy,
@@ -111,12 +125,12 @@ export class Losses {
   }
 
   /** Whether somebody expects the key. A direct exchange addresses a queue, and has no events. */
-  #isWanted(exchange: string, key: string): boolean {
+  async #isWanted(exchange: string, key: string, { search }: Round): Promise<boolean> {
     const routes = this.#routes;
     if (exchange === "" || routes.exchanges.get(exchange)?.kind === "direct") return true;
     return (
       routes.formerQueueOf(exchange, key) !== undefined ||
-      routes.boundKeysOf(exchange).some((bound) => isMisspelling(key, bound))
+      (await search.findTwin(key, routes.boundKeysOf(exchange))) !== undefined
     );
   }
 

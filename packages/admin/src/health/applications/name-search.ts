@@ -1,17 +1,20 @@
 /** Finds similar names during one health check. Searches run one after another and in slices, so that clients are not paused. */
-import { nextTurn } from "@amqp/util";
+import { keyMatches } from "@amqp/translator";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import leven from "leven";
 import { MAX_NAMED_QUEUES } from "../troubles.ts";
+import { isMisspelling } from "./misspelling.ts";
 import type { Routes } from "./routes.ts";
 
-/** A step compares two letters. A million take a few milliseconds. */
-const STEPS_PER_TURN = 1_000_000;
+/** The budgets of one health check. A step compares two letters, and a million take a few milliseconds. */
 const MAX_SUGGESTION_STEPS = 200_000_000;
+const MAX_COMPARISONS = 100_000;
 
 export class NameSearch {
   #last: Promise<unknown> = Promise.resolve();
   #steps = 0;
-  #stepsAtPause = 0;
+  #comparisons = 0;
+  readonly #slices: Slices = new Slices();
   #suggestions = 0;
 
   /** Names the binding that is most like the key. Returns a sentence with a leading space, or nothing. */
@@ -21,6 +24,23 @@ export class NameSearch {
     if (bound.length === 0) return " No permanent queue is bound to the exchange.";
     if (routes.exchanges.get(exchange)?.kind === "headers") return " The exchange routes by headers.";
     return describeBinding(exchange, await this.suggest(key, bound));
+  }
+
+  /** Finds the binding key of which the key is a misspelling. */
+  async findTwin(key: string, bound: readonly string[]): Promise<string | undefined> {
+    // Collecting the keys was work too.
+    await this.#slices.wait(Math.ceil(bound.length / OBJECT_COST));
+    // Beyond the budget, each exchange still gets its turn over several rounds.
+    if (this.#comparisons > MAX_COMPARISONS && Math.random() * bound.length > MAX_NAMED_QUEUES) return undefined;
+    this.#comparisons += bound.length;
+    const find = function* (): Generator<void, string | undefined> {
+      for (const each of bound) {
+        if (isMisspelling(key, each) && !keyMatches("topic", each, key)) return each;
+        yield;
+      }
+      return undefined;
+    };
+    return await this.#slices.run(find(), OBJECT_COST);
   }
 
   /** Finds the most similar name. Undefined for a warning that is not shown, or after the budget is spent. */
@@ -48,9 +68,7 @@ export class NameSearch {
       const distance = leven(word, name, { maxDistance: bound });
       if (distance < bound) [closest, bound] = [name, distance];
       this.#steps += word.length * name.length;
-      if (this.#steps - this.#stepsAtPause < STEPS_PER_TURN) continue;
-      this.#stepsAtPause = this.#steps;
-      await nextTurn();
+      await this.#slices.wait(Math.ceil((word.length * name.length) / OBJECT_COST ** 2));
     }
     return closest;
   }

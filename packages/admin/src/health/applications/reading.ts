@@ -38,6 +38,8 @@ export interface Reading {
   readonly settled: number;
   /** As in `QueueCounters`. */
   readonly looped?: number | undefined;
+  readonly recovered?: number | undefined;
+  readonly got?: number | undefined;
   readonly returns?: Readonly<Record<string, number>> | undefined;
   /** The rejected messages that come back through the dead-letter exchange. */
   readonly retried?: number;

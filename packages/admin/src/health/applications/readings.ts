@@ -4,6 +4,7 @@ import { addCounts, type ConnectionReport } from "@amqp/core/ports";
 import { OBJECT_COST, Slices } from "@amqp/util";
 import { toClient } from "../clients.ts";
 import type { Trouble } from "../troubles.ts";
+import { groupInSlices } from "./grouping.ts";
 import type { Holder, Reading } from "./reading.ts";
 import type { Roles } from "./roles.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -14,22 +15,22 @@ const SCHEDULE_NAME = /\.DQ$/;
 /** A queue that cannot be read now has no reading. */
 export type Read = readonly [Trouble["labels"], Reading | undefined];
 
-export function queueReadings(
+export async function queueReadings(
   { vhost, at, queues, connections, channels, consumers, held }: Snapshot,
   roles: Roles,
 ): Promise<readonly Read[]> {
-  const heldIn = Map.groupBy(held, ({ queue }) => queue);
-  const byId = new Map(connections.map((connection) => [connection.id, connection]));
-  const byQueue = Map.groupBy(consumers, ({ queue }) => queue);
-  const added = new Map(
-    channels.map(({ connection, number, addedPrefetch }) => [`${connection} ${number}`, addedPrefetch]),
-  );
+  const heldIn = await groupInSlices(held, ({ queue }) => queue);
+  const byId = await groupInSlices(connections, ({ id }) => id);
+  const byQueue = await groupInSlices(consumers, ({ queue }) => queue);
+  const added = await groupInSlices(channels, ({ connection, number }) => `${connection} ${number}`);
   const holdersOf = (queue: string): readonly Holder[] =>
     (heldIn.get(queue) ?? []).flatMap(
       ({ connection: id = "", channel, tag, count, finished, passed, oldest: [first] }) => {
-        const connection = byId.get(id);
+        const [connection] = byId.get(id) ?? [];
         if (connection === undefined || first === undefined) return [];
-        const scheduled = SCHEDULE_NAME.test(queue) ? count : Math.min(count, added.get(`${id} ${channel}`) ?? 0);
+        const scheduled = SCHEDULE_NAME.test(queue)
+          ? count
+          : Math.min(count, added.get(`${id} ${channel}`)?.[0]?.addedPrefetch ?? 0);
         return {
           ...first,
           key: `${id} ${channel} ${tag}`,
@@ -63,12 +64,12 @@ export function queueReadings(
   };
   // A stream queue keeps its messages whether they are read or not.
   const judged = queues.filter(({ type }) => type !== "stream");
-  return new Slices().map(judged, read, OBJECT_COST);
+  return await new Slices().map(judged, read, OBJECT_COST);
 }
 
-export function entityReadings({ at, entities, connections }: Snapshot): readonly Read[] {
-  const byPeer = new Map(connections.map((connection) => [connection.peer, connection]));
-  return entities.map(({ path, active, deferred, uses }) => {
+export async function entityReadings({ at, entities, connections }: Snapshot): Promise<readonly Read[]> {
+  const byPeer = await groupInSlices(connections, ({ peer }) => peer);
+  const read = ({ path, active, deferred, uses }: Snapshot["entities"][number]): Read => {
     const labels = { entity: path };
     if (uses === undefined) return [labels, undefined];
     const sum = (name: "locked" | "delivered" | "redelivered" | "completed" | "settled" | "looped"): number =>
@@ -81,7 +82,7 @@ export function entityReadings({ at, entities, connections }: Snapshot): readonl
     const holders = uses
       .flatMap((use) => use.holders ?? [])
       .flatMap(({ peer, session, ...holder }) => {
-        const connection = byPeer.get(peer);
+        const [connection] = byPeer.get(peer) ?? [];
         return connection === undefined ? [] : { ...holder, key: `${peer} ${session}`, client: toClient(connection) };
       });
     const unacked = Math.min(active - deferred, sum("locked"));
@@ -95,7 +96,8 @@ export function entityReadings({ at, entities, connections }: Snapshot): readonl
       returns: uses.map(({ returns }) => returns).reduce(addCounts, undefined),
     };
     return [labels, reading];
-  });
+  };
+  return await new Slices().map(entities, read, OBJECT_COST);
 }
 
 function byRedeliveries(one: ConnectionReport, other: ConnectionReport): number {

@@ -1,6 +1,7 @@
 /** Infers what each queue is for, from its settings, its bindings and the names that frameworks use. */
 import type { QueueReport } from "@amqp/broker";
 import { toName } from "@amqp/translator";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import type { Role } from "./reading.ts";
 import type { Routes } from "./routes.ts";
 
@@ -13,26 +14,47 @@ const MAX_SHORT_LIFE_MS = 3_600_000;
 /** Comparing each source with more targets would take quadratic time. */
 const MAX_COMPARED_TARGETS = 50;
 
+/** The queues that get one queue's dead letters, as the lists of {@link Routes.queuesOf}. */
+type Targets = readonly (readonly string[])[];
+
 export class Roles {
   /** The queues in which failed messages end, each with the queues that they come from, as far as those are known. */
   readonly sourcesOf: Map<string, QueueReport[]> = new Map();
   readonly #routes: Routes;
-  readonly #byName: ReadonlyMap<string, QueueReport>;
+  readonly #byName: Map<string, QueueReport> = new Map();
   readonly #wasConsumed: (queue: string) => boolean;
   /** The queues that get the dead letters of a work queue. */
   readonly #targets: Set<string> = new Set();
   /** The queues whose dead letters are delivered again. */
   readonly #retrying: Set<string> = new Set();
-  /** The long lists of targets that were added already. Queues with the same settings share one. */
-  readonly #longLists: Set<readonly string[]> = new Set();
-  readonly #passing: Map<string, boolean> = new Map();
+  /** The lists of targets that were added already without their source. Many queues share one. */
+  readonly #addedLists: Set<readonly string[]> = new Set();
+  readonly #members: Map<readonly string[], ReadonlySet<string>> = new Map();
+  readonly #targetLists: Map<string, Targets> = new Map();
 
-  constructor(queues: readonly QueueReport[], routes: Routes, wasConsumed: (queue: string) => boolean) {
+  private constructor(routes: Routes, wasConsumed: (queue: string) => boolean) {
     this.#routes = routes;
-    this.#byName = new Map(queues.map((queue) => [queue.name, queue]));
     this.#wasConsumed = wasConsumed;
-    for (const queue of queues) if (!this.isDelay(queue)) this.#addSource(queue);
+  }
+
+  static async infer(
+    queues: readonly QueueReport[],
+    routes: Routes,
+    wasConsumed: (queue: string) => boolean,
+  ): Promise<Roles> {
+    const roles = new Roles(routes, wasConsumed);
+    await new Slices().run(roles.#infer(queues), OBJECT_COST);
+    return roles;
+  }
+
+  *#infer(queues: readonly QueueReport[]): Generator<unknown, void> {
+    for (const queue of queues) yield this.#byName.set(queue.name, queue);
     for (const queue of queues) {
+      if (!this.isDelay(queue)) yield* this.#addSource(queue);
+      yield;
+    }
+    for (const queue of queues) {
+      yield;
       if (!FAILURE_NAME.test(queue.name) || this.sourcesOf.get(queue.name)?.length || this.#passesOn(queue)) continue;
       const source = this.#byName.get(queue.name.replace(FAILURE_NAME, ""));
       this.sourcesOf.set(queue.name, source === undefined ? [] : [source]);
@@ -53,9 +75,9 @@ export class Roles {
     if (policy?.deadLetter === undefined || this.#isConsumed(queue)) return false;
     if (policy.ttl !== undefined || (counters?.deadLettered?.expired ?? counters?.discards?.expired) !== undefined)
       return true;
-    return this.#targetsOf(queue)
-      .slice(0, MAX_COMPARED_TARGETS)
-      .some((target) => target !== name && !FAILURE_NAME.test(target) && this.#isConsumed(this.#byName.get(target)));
+    return firstOf(this.#targetsOf(queue)).some(
+      (target) => target !== name && !FAILURE_NAME.test(target) && this.#isConsumed(this.#byName.get(target)),
+    );
   }
 
   /** Whether the queue gets the dead letters of a work queue. */
@@ -68,26 +90,39 @@ export class Roles {
     return this.#retrying.has(name);
   }
 
-  #addSource(queue: QueueReport): void {
-    const targets = this.#targetsOf(queue);
-    if (this.#longLists.has(targets)) return;
-    const isLong = targets.length > MAX_COMPARED_TARGETS;
-    if (isLong) this.#longLists.add(targets);
+  /** Whether the lists of {@link Routes.queuesOf} have the queue. */
+  isAmong(name: string, targets: Targets): boolean {
+    return targets.some((list) => {
+      const members = this.#members.get(list) ?? new Set(list);
+      this.#members.set(list, members);
+      return members.has(name);
+    });
+  }
+
+  *#addSource(queue: QueueReport): Generator<void, void> {
+    const lists = this.#targetsOf(queue);
+    const isLong = lists.reduce((sum, { length }) => sum + length, 0) > MAX_COMPARED_TARGETS;
+    const targets = isLong ? [] : lists.flat();
     // Dead letters often keep their key, and a shared exchange has a queue for each source. The names then tell which.
     const own = targets.length > 1 ? targets.filter((name) => name !== queue.name && name.includes(queue.name)) : [];
-    for (const name of targets) {
-      const target = this.#byName.get(name);
-      if (target === undefined) continue;
-      this.#targets.add(name);
-      const isOwn = !isLong && (own.length === 0 || own.includes(name));
-      if (target === queue ? this.#isConsumed(queue) : this.#passesOn(target)) {
-        if (isOwn) this.#retrying.add(queue.name);
-        continue;
-      }
-      const sources = this.sourcesOf.get(name) ?? [];
-      if (isOwn) sources.push(queue);
-      this.sourcesOf.set(name, sources);
+    for (const list of lists) {
+      if (isLong && this.#addedLists.has(list)) continue;
+      if (isLong) this.#addedLists.add(list);
+      for (const name of list) yield this.#addTarget(queue, name, !isLong && (own.length === 0 || own.includes(name)));
     }
+  }
+
+  #addTarget(queue: QueueReport, name: string, isOwn: boolean): void {
+    const target = this.#byName.get(name);
+    if (target === undefined) return;
+    this.#targets.add(name);
+    if (target === queue ? this.#isConsumed(queue) : this.#passesOn(target)) {
+      if (isOwn) this.#retrying.add(queue.name);
+      return;
+    }
+    const sources = this.sourcesOf.get(name) ?? [];
+    if (isOwn) sources.push(queue);
+    this.sourcesOf.set(name, sources);
   }
 
   #isConsumed(queue: QueueReport | undefined): boolean {
@@ -101,14 +136,22 @@ export class Roles {
   #passesOn(queue: QueueReport): boolean {
     const { name, policy } = queue;
     if (policy?.deadLetter === undefined) return false;
-    const passesOn = this.#passing.get(name) ?? (policy.ttl !== undefined || !this.#targetsOf(queue).includes(name));
-    this.#passing.set(name, passesOn);
-    return passesOn;
+    return policy.ttl !== undefined || !this.isAmong(name, this.#targetsOf(queue));
   }
 
-  #targetsOf({ name, policy }: QueueReport): readonly string[] {
+  #targetsOf({ name, policy }: QueueReport): Targets {
     if (policy?.deadLetter === undefined) return [];
     const { exchange, key } = policy.deadLetter;
-    return exchange === "" ? [key ?? name] : this.#routes.queuesOf(toName(exchange), key);
+    if (exchange === "") return [[key ?? name]];
+    const id = JSON.stringify([exchange, key]);
+    const targets = this.#targetLists.get(id) ?? this.#routes.queuesOf(toName(exchange), key);
+    this.#targetLists.set(id, targets);
+    return targets;
   }
+}
+
+function firstOf(targets: Targets): readonly string[] {
+  const first: string[] = [];
+  for (const list of targets) first.push(...list.slice(0, MAX_COMPARED_TARGETS - first.length));
+  return first;
 }

@@ -44,9 +44,16 @@ export interface Snapshot {
   /** `bypasses` are read only while a consumer is no outlet. */
   readonly nats?: (NatsReaders & { readonly bypasses: readonly Bypass[] }) | undefined;
   readonly limits: NonNullable<Inspector["limits"]>;
+  /** Only in `/`: the use of each limit of a user, over all virtual hosts. */
+  readonly users: readonly {
+    readonly user: string;
+    readonly limit: string;
+    readonly count: number;
+    readonly max: number;
+  }[];
 }
 
-type Broker = Pick<RunningBroker, "entities" | "deferredIn">;
+type Broker = Pick<RunningBroker, "entities" | "deferredIn" | "users">;
 
 async function itemsOf<T>(gathering: Promise<Gathered<T>> | undefined): Promise<readonly T[]> {
   return (await gathering)?.items ?? [];
@@ -93,7 +100,22 @@ export async function readSnapshot(
     keys,
     nats,
     limits: inspector.limits ?? {},
+    users: vhost === "/" ? await readUserLimits(broker).catch(() => []) : [],
   };
+}
+
+async function readUserLimits({ users }: Broker): Promise<Snapshot["users"]> {
+  const limited = (await users?.list())?.filter(({ limits }) => limits !== undefined) ?? [];
+  if (limited.length === 0) return [];
+  const uses = Map.groupBy((await users?.uses?.()) ?? [], ({ user }) => user);
+  return limited.flatMap(({ name: user, limits }) =>
+    (["connections", "channels"] as const).map((limit) => ({
+      user,
+      limit,
+      count: (uses.get(user) ?? []).reduce((sum, use) => sum + use[limit], 0),
+      max: limits?.[`max-${limit}`] ?? 0,
+    })),
+  );
 }
 
 async function readNats({ nats }: Inspector): Promise<Snapshot["nats"]> {

@@ -4,12 +4,12 @@
  */
 import { clientNameOf, type Inspector, type PublishedKey } from "@amqp/core/ports";
 import { keyMatches } from "@amqp/translator";
-import { nextTurn } from "@amqp/util";
+import { OBJECT_COST, Slices } from "@amqp/util";
 import { describeClients, toClient } from "../clients.ts";
 import { nameOf, trouble } from "../troubles.ts";
 import { Drought } from "./drought.ts";
 import { type Finding, type Periods, plural } from "./finding.ts";
-import { isMisspelling } from "./misspelling.ts";
+import { groupInSlices } from "./grouping.ts";
 import { describeBinding, NameSearch } from "./name-search.ts";
 import { type Routes, routeRemedy } from "./routes.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -19,9 +19,6 @@ const MIN_UNROUTABLE = 3;
 const NEW_PERIODS = 60;
 const DROUGHT_PERIODS = 3;
 const MAX_GROUPS = 100;
-/** The comparisons of keys in one round, and between two pauses for other work. */
-const MAX_COMPARISONS = 100_000;
-const COMPARISONS_PER_TURN = 2_000;
 
 /** The unroutable keys of one exchange that have the same sign, or one key without a sign. */
 interface Group {
@@ -47,7 +44,6 @@ export class Unroutable {
   readonly #routes: Routes;
   #exchanges: ReadonlyMap<string, Followed> = new Map();
   #topics: ReadonlyMap<string, Drought> = new Map();
-  #comparisons: number = 0;
 
   constructor(periods: Periods, routes: Routes) {
     this.#periods = periods;
@@ -56,12 +52,13 @@ export class Unroutable {
 
   async judge(snapshot: Snapshot, inspector: Pick<Inspector, "queuesFor">): Promise<readonly Finding[]> {
     const { vhost, at, publishes, keys } = snapshot;
-    const keysOf = Map.groupBy(keys, ({ exchange }) => exchange);
+    const keysOf = await groupInSlices(keys, ({ exchange }) => exchange);
     const exchanges = new Map<string, Followed>();
-    const findings = this.#ofTopics(snapshot);
+    const findings = await this.#ofTopics(snapshot);
     const search = new NameSearch();
-    this.#comparisons = 0;
-    for (const [name, traffic] of Map.groupBy(publishes, ({ exchange }) => exchange)) {
+    const slices = new Slices();
+    for (const [name, traffic] of await groupInSlices(publishes, ({ exchange }) => exchange)) {
+      await slices.wait(OBJECT_COST);
       const followed = this.#exchanges.get(name) ?? { drought: new Drought(), groups: new Map<string, Group>() };
       exchanges.set(name, followed);
       const lost = traffic.reduce(
@@ -69,7 +66,7 @@ export class Unroutable {
         0,
       );
       followed.drought.record(traffic.reduce((sum, { count }) => sum + count, 0) - lost, lost, at);
-      await this.#group(name, followed.groups, keysOf.get(name) ?? [], at);
+      await this.#group(name, followed.groups, keysOf.get(name) ?? [], at, search);
       const { alternate } = this.#routes.exchanges.get(name) ?? {};
       if (alternate !== undefined && this.#routes.exchanges.has(alternate)) continue;
       const recent = [...followed.groups.values()]
@@ -86,14 +83,20 @@ export class Unroutable {
     return findings;
   }
 
-  async #group(exchange: string, groups: Map<string, Group>, keys: readonly PublishedKey[], at: number): Promise<void> {
+  async #group(
+    exchange: string,
+    groups: Map<string, Group>,
+    keys: readonly PublishedKey[],
+    at: number,
+    search: NameSearch,
+  ): Promise<void> {
     let bound: readonly string[] | undefined;
     for (const latest of keys) {
       // Replies to callers that have left are normal.
       if (latest.unroutable === 0 || (exchange === "" && latest.key.startsWith("amq."))) continue;
       bound ??= this.#routes.boundKeysOf(exchange);
       const formerQueue = this.#routes.formerQueueOf(exchange, latest.key);
-      const twin = await this.#findTwin(latest.key, bound);
+      const twin = await search.findTwin(latest.key, bound);
       const id = JSON.stringify([formerQueue, twin, formerQueue ?? twin ?? latest.key]);
       const group = groups.get(id) ?? { since: at, formerQueue, twin, latest, lastAt: at, count: 0 };
       groups.delete(id);
@@ -112,16 +115,6 @@ export class Unroutable {
           group.twinUsedBySameAt = at;
       }
     }
-  }
-
-  async #findTwin(key: string, bound: readonly string[]): Promise<string | undefined> {
-    // Beyond the budget, each exchange still gets its turn over several rounds.
-    if (this.#comparisons > MAX_COMPARISONS && Math.random() * bound.length > MAX_GROUPS) return undefined;
-    for (const each of bound) {
-      if (++this.#comparisons % COMPARISONS_PER_TURN === 0) await nextTurn();
-      if (isMisspelling(key, each) && !keyMatches("topic", each, key)) return each;
-    }
-    return undefined;
   }
 
   #isHarm(group: Group, drought: Drought, at: number): boolean {
@@ -162,16 +155,18 @@ export class Unroutable {
     };
   }
 
-  #ofTopics({ at, entities, discards }: Snapshot): Finding[] {
-    const drops = Map.groupBy(
+  async #ofTopics({ at, entities, discards }: Snapshot): Promise<Finding[]> {
+    const slices = new Slices();
+    const drops = await groupInSlices(
       discards.filter(({ kind, reason }) => kind === "entity" && reason === "unroutable"),
       ({ name }) => name.toLowerCase(),
     );
     const topics = new Map<string, Drought>();
     const findings: Finding[] = [];
-    for (const [topic, family] of Map.groupBy(entities, ({ path }) =>
+    for (const [topic, family] of await groupInSlices(entities, ({ path }) =>
       path.toLowerCase().replace(/\/subscriptions\/[^/]*$/, ""),
     )) {
+      await slices.wait(OBJECT_COST);
       const drought = this.#topics.get(topic) ?? new Drought();
       topics.set(topic, drought);
       let routed = 0;

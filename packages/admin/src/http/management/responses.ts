@@ -76,7 +76,9 @@ export type Trouble = Readonly<v.InferOutput<typeof Trouble>>;
 
 export const Mute = v.object({
   vhost: text,
-  type: v.picklist(["queue", "exchange", "entity", "client"]),
+  type: v.picklist(
+    (["queue", "exchange", "entity", "client"] as const).flatMap((type) => [type, `${type}-pattern` as const]),
+  ),
   name: text,
   kind: text,
   after: about(count, "The seconds that the condition must last before it is a warning; null if it never is one."),
@@ -95,6 +97,9 @@ export const Capabilities = v.object({
     "The kinds of warning that can be muted, by the type of their object.",
   ),
   tags: listOf(text),
+  vhosts: v.optional(
+    about(listOf(text), "The virtual hosts in which this user has permissions, unless those are all."),
+  ),
   ...v.entriesFromList(["read_only", "users", "policies", "storage", "check", "status", "servicebus"], flag),
 });
 export type Capabilities = Readonly<v.InferOutput<typeof Capabilities>>;
@@ -171,6 +176,7 @@ export const Queue = v.object({
   owner_gateway: v.nullable(text),
   ...OUTCOMES,
   message_stats: v.optional(stats),
+  idle_since: v.optional(about(text, "Absent while messages come or go.")),
   message_bytes: v.optional(about(number, "Absent until the queue is measured.")),
 });
 export type Queue = Readonly<v.InferOutput<typeof Queue>>;

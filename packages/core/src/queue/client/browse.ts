@@ -57,17 +57,20 @@ export class QueueBrowser implements Browser {
     this.#source = source;
   }
 
-  async read(count: number): Promise<readonly Delivery[] | undefined> {
+  async read(
+    count: number,
+    { withExpired = false }: { readonly withExpired?: boolean } = {},
+  ): Promise<readonly Delivery[] | undefined> {
     // What the waiting request would still bring is read again.
     if (this.#isWaiting || this.#isStale) this.#leave();
-    const found = await this.#ready(this.#ahead);
+    const found = await this.#ready(this.#ahead, { withExpired });
     this.#ahead = [];
     const lag = new ConsumerLag(this.#context.jetstream);
     while (found.length < count) {
       const reading = await this.#open();
       if (reading === undefined) return undefined;
       const { messages, reason } = await reading.fetch.request(count - found.length);
-      found.push(...(await this.#ready(messages)));
+      found.push(...(await this.#ready(messages, { withExpired })));
       if (reason === "gone" || reason === "lost") this.#leave();
       else if (reason !== undefined && !(await this.#isBehind(reading, lag))) break;
     }
@@ -136,7 +139,7 @@ export class QueueBrowser implements Browser {
   }
 
   /** Which of these messages are in the queue and nobody has. */
-  async #ready(messages: readonly PulledMessage[]): Promise<Delivery[]> {
+  async #ready(messages: readonly PulledMessage[], { withExpired }: { withExpired: boolean }): Promise<Delivery[]> {
     const first = messages[0];
     const last = messages.at(-1);
     if (first === undefined || last === undefined) return [];
@@ -158,7 +161,8 @@ export class QueueBrowser implements Browser {
       const ttl = ttlAt(queue, sequence) ?? Number.POSITIVE_INFINITY;
       const lifetime = Math.min(ttl, ownLifetime(stored, codec) ?? ttl);
       const address = fromSubject(routed?.origin ?? subject, topology.root);
-      if (!isReady || !isInside || lifetime === 0 || clock.now() - time > lifetime || address === undefined) return [];
+      const isExpired = lifetime === 0 || clock.now() - time > lifetime;
+      if (!isReady || !isInside || (isExpired && !withExpired) || address === undefined) return [];
       const message = {
         sequence,
         subject,
@@ -185,12 +189,12 @@ export function browseLevels(levels: () => readonly Queue[], open: (level: strin
   const browsers = new Map<string, Browser>();
   let isClosed = false;
   return {
-    read: async (count) => {
+    read: async (count, options) => {
       const found: Delivery[] = [];
       for (const { name: level } of levels().toSorted((a, b) => ownPriority(b) - ownPriority(a))) {
         if (isClosed) return undefined;
         if (!browsers.has(level)) browsers.set(level, open(level));
-        const read = await browsers.get(level)?.read(count - found.length);
+        const read = await browsers.get(level)?.read(count - found.length, options);
         if (read === undefined) return undefined;
         if (found.push(...read) >= count) break;
       }

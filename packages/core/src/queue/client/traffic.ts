@@ -12,6 +12,7 @@ export class QueueTraffic {
   redelivered: number = 0;
   acknowledged: number = 0;
   looped: number = 0;
+  recovered: number = 0;
   deliveredNoAck: number = 0;
   got: number = 0;
   gotNoAck: number = 0;
@@ -31,6 +32,7 @@ export class QueueTraffic {
 
   countSettlement(delivery: Settled, outcome: Outcome): void {
     if (outcome === "complete") this.acknowledged++;
+    if (outcome === "complete" && this.#hasLooped(delivery)) this.recovered++;
     if (outcome === "complete" || outcome === "discard") this.#countProgress(delivery);
     else this.#countReturn(delivery, delivery.returnCause ?? (outcome === "release" ? "released" : "failed"));
   }
@@ -51,10 +53,15 @@ export class QueueTraffic {
     }
   }
 
-  #countReturn({ holder, sequence, returnCause, deliveryCount, releases = 0 }: Settled, cause: ReturnCause): void {
+  #hasLooped({ deliveryCount, releases = 0 }: Settled): boolean {
+    return releases + Math.max(0, deliveryCount - this.#extraFailures) >= LOOP_RETURNS;
+  }
+
+  #countReturn(delivery: Settled, cause: ReturnCause): void {
+    const { holder, sequence, returnCause } = delivery;
     this.returns ??= {};
     this.returns[cause] = (this.returns[cause] ?? 0) + 1;
-    if (holder === undefined || releases + Math.max(0, deliveryCount - this.#extraFailures) < LOOP_RETURNS) return;
+    if (holder === undefined || !this.#hasLooped(delivery)) return;
     // A worker that exits after a number of jobs returns the rest of its prefetch untouched.
     const wasOnlyPrefetched = returnCause !== undefined && sequence > (this.#progress.get(holder)?.upTo ?? sequence);
     if (!wasOnlyPrefetched) this.looped++;

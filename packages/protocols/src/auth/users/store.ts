@@ -15,6 +15,7 @@ import {
   withoutStaleAccess,
 } from "./default-user.ts";
 import { checkEnforceable, type Enforcer } from "./enforcement.ts";
+import { readUses } from "./usage.ts";
 import { InvalidUser, type User } from "./user.ts";
 
 /** The users of a broker. Every read includes the changes that any process has completed. */
@@ -30,6 +31,8 @@ export interface Users {
    * @throws InvalidUser
    */
   change(name: string, update: (existing: User | undefined) => User | undefined): Promise<User | undefined>;
+  /** What each user has open, once for each gateway. Empty without the RabbitMQ profile. */
+  uses?(): Promise<readonly { readonly user: string; readonly connections: number; readonly channels: number }[]>;
   /** Throws if {@link change} would refuse the record because the broker cannot enforce its rights. @throws InvalidUser */
   check?(user: User, existing: User | undefined): void;
 }
@@ -63,6 +66,10 @@ export class UserStore implements Users {
   async find(name: string): Promise<User | undefined> {
     await this.#root.sync();
     return this.cached(name);
+  }
+
+  uses(): ReturnType<typeof readUses> {
+    return readUses(this.#root.inspector);
   }
 
   check(user: User, existing: User | undefined): void {

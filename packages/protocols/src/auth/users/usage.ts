@@ -21,6 +21,11 @@ interface SharedUse extends Use {
 
 const NO_USE: Use = { connections: 0, channels: 0 };
 
+/** Reads the uses of all gateways. `inspector` is that of `/`. */
+export async function readUses(inspector: Inspector): Promise<readonly SharedUse[]> {
+  return (await TOPIC.read(inspector))?.items ?? [];
+}
+
 export class Usage {
   readonly #source: string = uniqueId();
   readonly #inspector: Inspector;
@@ -81,7 +86,6 @@ export class Usage {
 
   async #count(): Promise<void> {
     this.#countedAt = performance.now();
-    const all = await TOPIC.read(this.#inspector);
-    this.#elsewhere = all?.items.filter(({ source }) => source !== this.#source) ?? [];
+    this.#elsewhere = (await readUses(this.#inspector)).filter(({ source }) => source !== this.#source);
   }
 }

@@ -51,15 +51,16 @@ export async function listNodes(session: Session, storage: FreeStorage | undefin
   return [...nodes.values()];
 }
 
-export async function listVhosts(session: Session): Promise<readonly Item[]> {
+export async function listVhosts(session: Session, rates: Rates): Promise<readonly Item[]> {
   const names = await session.virtualHosts();
   const open = await ofEach(session, undefined, async (management, name) => {
     const { items } = await management.queues(ALLOW_UNCOUNTED);
     const serving = (await management.inspector.gateways()).items;
     const nodeName = await nodeNamesOf(session, serving, name);
+    const counts = sumStats(serving);
     const state = {
       cluster_state: Object.fromEntries(serving.map((gateway) => [nodeName(gateway), "running"])),
-      message_stats: sumStats(serving),
+      message_stats: withRates(counts, rates.of(`\0${name}`, counts)),
       protected_from_deletion: hasFlag(await session.root(), name, "deletion-protection"),
       tracing: hasFlag(await session.root(), name, "tracing"),
     };

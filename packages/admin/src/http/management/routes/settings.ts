@@ -77,8 +77,10 @@ export const SETTINGS_ROUTES: readonly Route[] = [
     return NO_CONTENT;
   }),
 
-  list("GET vhosts", OBSERVER, ({ session }) => listVhosts(session)),
-  route("GET vhosts/:name", ADMIN, async (request) => named(await listVhosts(request.session), request)),
+  list("GET vhosts", OBSERVER, ({ session }, api) => listVhosts(session, api.rates)),
+  route("GET vhosts/:name", ADMIN, async (request, api) =>
+    named(await listVhosts(request.session, api.rates), request),
+  ),
   route("PUT vhosts/:name", ADMIN, {
     body: v.object({
       ...v.entriesFromList(["description", "tags", "default_queue_type", "metadata"], v.optional(v.unknown())),

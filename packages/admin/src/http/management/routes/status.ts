@@ -98,7 +98,9 @@ export const STATUS_ROUTES: readonly Route[] = [
 function showCapabilities(request: ApiRequest, api: Api): Answer {
   const may = (access: Access): boolean => denialOf(access, request, api) === undefined;
   const { session } = request;
+  const { permissions = "all" } = session.record ?? {};
   return ok({
+    vhosts: permissions === "all" ? undefined : permissions.map(({ vhost }) => vhost),
     mutable_warnings: MUTABLE_KINDS,
     read_only: api.isReadOnly,
     tags: tagsOf(session),

@@ -2,7 +2,7 @@
 import { Rights } from "@amqp/protocols";
 import * as v from "valibot";
 import { MAX_PERIOD_SECONDS } from "../../../health/mutable.ts";
-import { clearMute, MuteError, muteToJson, readMutes, setMute } from "../../../health/mutes.ts";
+import { clearMute, MuteError, muteToJson, objectTypeOf, readMutes, setMute } from "../../../health/mutes.ts";
 import { withoutRefusedKey } from "../../../health/refused-keys.ts";
 import { nameOf, STORAGE_REMEDY, type Trouble, titleOf, trouble } from "../../../health/troubles.ts";
 import { integer, only, text } from "../../../input/fields.ts";
@@ -52,11 +52,12 @@ export const WARNING_ROUTES: readonly Route[] = [
         const { live } = await readMutes(inspector, api.broker.serviceBus?.explorer);
         return live.map((mute) => muteToJson(mute, vhost));
       });
-      return ok(all.filter(({ type }) => type !== "entity" || seesEntities(request, api)));
+      return ok(all.filter(({ type }) => objectTypeOf(type) !== "entity" || seesEntities(request, api)));
     },
   }),
   route("PUT mutes/:vhost/:type/:name/:kind", POLICY_AUTHOR, {
-    summary: "Mutes one kind of health warning for one object, or gives it a period of `after` seconds",
+    summary:
+      "Mutes one kind of health warning for one object, or gives it a period of `after` seconds. With a type such as `queue-pattern`, the name is a regular expression",
     body: only({ after: v.nullish(integer(1, MAX_PERIOD_SECONDS)) }),
     audit: ["after"],
     run: (request, api) =>
@@ -71,9 +72,9 @@ export const WARNING_ROUTES: readonly Route[] = [
 ];
 
 async function change(request: RequestTo<":vhost/:type">, api: Api, run: () => Promise<void>): Promise<Answer> {
-  if (request.type === "entity" && !seesEntities(request, api))
+  if (objectTypeOf(request.type) === "entity" && !seesEntities(request, api))
     throw forbidden("a Service Bus entity also needs the tag monitoring");
-  if (request.type === "entity" && request.vhost !== "/")
+  if (objectTypeOf(request.type) === "entity" && request.vhost !== "/")
     throw badRequest("Service Bus entities are in the virtual host /");
   try {
     await run();

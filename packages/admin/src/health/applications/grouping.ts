@@ -1,0 +1,18 @@
+/** Groups a list whose length clients choose, and lets other work run in between. */
+import { OBJECT_COST, Slices } from "@amqp/util";
+
+/** As `Map.groupBy`. */
+export async function groupInSlices<Item, Key>(
+  items: Iterable<Item>,
+  keyOf: (item: Item) => Key,
+): Promise<ReadonlyMap<Key, readonly Item[]>> {
+  const groups = new Map<Key, Item[]>();
+  const add = (item: Item): void => {
+    const key = keyOf(item);
+    const group = groups.get(key) ?? [];
+    group.push(item);
+    groups.set(key, group);
+  };
+  await new Slices().forEach(items, add, OBJECT_COST);
+  return groups;
+}
