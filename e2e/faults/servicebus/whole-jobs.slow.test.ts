@@ -205,6 +205,7 @@ it("the releases that answer a stop's detach return the messages uncounted", asy
   const gateway = await startStopping("0");
   const connection = await connectTo(gateway.port, {
     username: "RootManageSharedAccessKey",
+    properties: { "user-agent": "azsdk-net-Messaging.ServiceBus/7.21.0" },
     password: "SAS_KEY_VALUE",
   });
   const { receiver, deliveries } = await openReceiver(connection, { source: address, autoaccept: false });

@@ -30,7 +30,7 @@ import type { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session, SessionEnd } from "../queue/sessions.ts";
 import { hasDefaultOutcome } from "./jms.ts";
 import { type LockJobs, SESSION_QUIET_MS } from "./jobs.ts";
-import { isDotNetSdk, isJavaSdk } from "./properties.ts";
+import { isDotNetSdk, isGoSdk, isJavaSdk } from "./properties.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
 /** Bounds the messages in transit, whatever the link's credit. */
@@ -208,9 +208,11 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   /**
    * Detaches a link with unsettled messages before the close. Go's SDK settles through another gateway only after a link's error, and
-   * that for .NET answers with the release of its prefetched messages.
+   * that for .NET answers with the release of its prefetched messages. That for JavaScript would attach again during the close.
    */
   leave(): void {
+    const peer = this.#connection.peer();
+    if (!isGoSdk(peer) && !isDotNetSdk(peer)) return;
     if (this.#link.awaitsOutcomes && this.#link.unsettled > 0) this.#link.detach(STOPPING);
   }
 

@@ -43,6 +43,10 @@ export function isJavaSdk(open: Open | undefined): boolean {
   return textOf(lookup(open?.properties, "product")) === "azure-messaging-servicebus";
 }
 
+export function isGoSdk(open: Open | undefined): boolean {
+  return textOf(lookup(open?.properties, "product")) === "MSGolangClient";
+}
+
 export function isDotNetSdk(open: Open | undefined): boolean {
   return textOf(lookup(open?.properties, "user-agent"))?.startsWith("azsdk-net-") === true;
 }
