@@ -30,11 +30,8 @@ export function Frame(): JSX.Element {
   const { data: { name: cluster } = { name: "amqp" } } = useLive<{ readonly name: string }>("cluster-name", 0);
   const health = useHealth(capabilities.status);
   const [last, setLast] = useState<string>();
-  // A monitoring user also sees the virtual hosts that it may not use.
-  const first = vhosts?.find(({ name }) => capabilities.vhosts?.includes(name)) ?? vhosts?.[0];
-  const isLoaded = (vhosts ?? error) !== undefined && (known ?? capabilitiesError) !== undefined;
   // Undefined until the user's virtual hosts are known.
-  const vhost = chosen ?? last ?? (isLoaded ? (first?.name ?? "/") : undefined);
+  const vhost = chosen ?? last ?? firstVhost(vhosts ?? error, known ?? capabilitiesError);
   useEffect(() => setLast((before) => chosen ?? before), [chosen]);
   // The lists begin with all virtual hosts, as the overview's totals do, and then follow the last list that was shown.
   const [wantsAll, setWantsAll] = useState(true);
@@ -169,4 +166,15 @@ function VhostMenu({
       </select>
     </label>
   );
+}
+
+/** Each argument is an answer, or the error in its place. A monitoring user also sees the virtual hosts that it may not use. */
+function firstVhost(
+  listed: readonly { readonly name: string }[] | string | undefined,
+  capabilities: Capabilities | string | undefined,
+): string | undefined {
+  if (listed === undefined || capabilities === undefined) return undefined;
+  const names = typeof listed === "string" ? [] : listed.map(({ name }) => name);
+  const usable = typeof capabilities === "string" ? undefined : capabilities.vhosts;
+  return names.find((name) => usable?.includes(name)) ?? names[0] ?? "/";
 }
