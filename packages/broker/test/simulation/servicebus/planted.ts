@@ -10,7 +10,7 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
       "performance.now() - usedAt",
     ],
   ],
-  "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", ', ""]],
+  "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", growthRatio: 3 / 4, ', ""]],
   "adoption-unstored": [["queue/queue.ts", "await this.lockLeases.write(held, held.until);", ""]],
   "crash-forgotten": [["replicas/departures.ts", 'isLoss && source !== "serving"', "false"]],
   "growth-unmeasured": [["nats/write-kinds.ts", ", growthRatio: 1 / 2", ""]],
