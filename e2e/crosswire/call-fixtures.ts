@@ -46,14 +46,15 @@ export const errorOf = ({ headers }: Msg) =>
 export async function doubler(
   channel: Channel,
   queue: string,
-  options: Options.Publish = {},
+  { correlated = true, ...options }: Options.Publish & { correlated?: boolean } = {},
 ): Promise<ConsumeMessage[]> {
   const requests: ConsumeMessage[] = [];
   await channel.consume(queue, (request) => {
     if (request === null) return;
     requests.push(request);
     const { replyTo, correlationId } = request.properties;
-    channel.sendToQueue(replyTo, Buffer.from(`${2 * Number(request.content)}`), { correlationId, ...options });
+    const answer = Buffer.from(`${2 * Number(request.content)}`);
+    channel.sendToQueue(replyTo, answer, { ...(correlated && { correlationId }), ...options });
     channel.ack(request);
   });
   return requests;

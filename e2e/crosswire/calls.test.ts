@@ -18,8 +18,8 @@ import { twoGateways } from "../harness/two-gateways.ts";
 import { runCommand } from "../operations/cli/run.ts";
 import { caller, define, doubler, errorOf, fromNats, stateOf, TRACE, toHeaders, toNats } from "./call-fixtures.ts";
 
-const { gateway, open, http } = twoGateways(({ env, args }) =>
-  bootGateway({ args, env: { ...env, AMQP_NATS_HEADERS: "tenant,Type,Correlation-Id" } }),
+const { gateway, open, http } = twoGateways((options) =>
+  bootGateway({ ...options, env: { ...options.env, AMQP_NATS_HEADERS: "tenant,Type,Correlation-Id" } }),
 );
 let nats: NatsConnection;
 
@@ -172,7 +172,7 @@ describe("a NATS request", () => {
 describe("a NATS request reaches a worker that answers like", () => {
   it("MassTransit, without the correlation id", async () => {
     await define(http(), "masstransit", fromNats("dotnet.masstransit", "masstransit"));
-    await doubler(await open(1), "masstransit", { correlationId: undefined });
+    await doubler(await open(1), "masstransit", { correlated: false });
     const answers = await Promise.all(["1", "2"].map((body) => request("dotnet.masstransit", body)));
     expect(answers.map((answer) => answer.string())).toEqual(["2", "4"]);
   });
@@ -213,7 +213,7 @@ describe("an AMQP request", () => {
     await startService("math.double", (_, message) => {
       seen.push(message.headers?.keys());
       if (message.string() === "fail") message.respondError(422, "not a number");
-      else message.respond(`${2 * Number(message.string())}`, { headers: message.headers });
+      else message.respond(`${2 * Number(message.string())}`, { ...(message.headers && { headers: message.headers }) });
     });
     await define(http(), "math", toNats("to-math", "math.double"));
     const channel = await open(1);
@@ -302,7 +302,7 @@ describe("an AMQP request", () => {
     (await open(1)).sendToQueue("to-silent", Buffer.from("x"), { messageId: "no-address" });
     await expect
       .poll(async () => JSON.parse((await runCommand(["discards", "--json"], { NATS_URL: gateway(0).natsUrl })).out))
-      .toContainEqual(expect.objectContaining({ name: "to-silent", reason: "undeliverable", message_id: "no-address" }));
+      .toContainEqual(expect.objectContaining({ name: "to-silent", reason: "no_reply_to", message_id: "no-address" }));
     await expect.poll(depthOf("to-silent")).toBe(0);
   });
 });

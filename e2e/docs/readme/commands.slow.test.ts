@@ -71,8 +71,8 @@ describe("the commands of the documents", () => {
   };
 
   it.each(commands)("$document:$line", async ({ document, code }) => {
-    // Stored users need the profile, and would stay for the other commands.
-    const own = code.includes("AMQP_AUTH=users amqp-gateway")
+    // Stored users and shovels need the profile, and would stay for the other commands.
+    const own = /AMQP_AUTH=users amqp-gateway|amqp-gateway shovel/.test(code)
       ? await startGateway({ env: { AMQP_PROFILE: "rabbitmq" } })
       : undefined;
     // Variables alone are settings, and those of Service Bus go with this one.

@@ -26,6 +26,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ["duplicate", "Duplicate"],
   ["undeliverable", "Undeliverable"],
   ["too_large", "Too large"],
+  ["no_reply_to", "Answer without reply-to"],
 ]);
 
 const labelOf = (reason: string): string => REASONS.get(reason) ?? reason;

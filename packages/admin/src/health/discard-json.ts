@@ -17,6 +17,7 @@ const REASONS: Readonly<Record<DiscardReason, string>> = {
   duplicate: "Duplicate detection had already seen this message id.",
   undeliverable: "Forwarding or a subscription's rule failed, or the message had no valid session id.",
   too_large: "The message was too large for the topic.",
+  no_reply_to: "A NATS service has handled the message. Its answer was dropped, because the message had no reply-to.",
 };
 
 const OUTCOMES: Readonly<Record<DiscardOutcome, string>> = {

@@ -12,7 +12,8 @@ export type DiscardReason =
   | "filtered"
   | "duplicate"
   | "undeliverable"
-  | "too_large";
+  | "too_large"
+  | "no_reply_to";
 
 /** What became of the message. It still exists only if it was `dead_lettered`. */
 export type DiscardOutcome =

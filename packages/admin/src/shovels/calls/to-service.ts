@@ -89,7 +89,7 @@ export class CallsToService implements Calls {
     const { amqp, content } = this.#session;
     const { replyTo = "" } = request.properties;
     if (replyTo === "") {
-      amqp.recordDiscard(this.#queue, delivery, "undeliverable");
+      amqp.recordDiscard(this.#queue, delivery, "no_reply_to");
       return;
     }
     try {
