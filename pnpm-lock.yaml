@@ -22,6 +22,9 @@ importers:
       '@opentelemetry/api':
         specifier: 1.10.0
         version: 1.10.0
+      '@prometheus-io/client':
+        specifier: 0.16.1
+        version: 0.16.1
       '@valibot/to-json-schema':
         specifier: 1.8.1
         version: 1.8.1(valibot@1.6.0)
@@ -29,8 +32,8 @@ importers:
         specifier: 0.9.12
         version: 0.9.12
       amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
+        specifier: 2.4.6
+        version: 2.4.6
       commander:
         specifier: 15.1.0
         version: 15.1.0
@@ -55,9 +58,6 @@ importers:
       pino-pretty:
         specifier: 13.2.0
         version: 13.2.0
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
       smol-toml:
         specifier: 1.9.1
         version: 1.9.1
@@ -68,8 +68,8 @@ importers:
         specifier: 1.6.0
         version: 1.6.0
       ws:
-        specifier: 8.23.0
-        version: 8.23.0
+        specifier: 8.23.4
+        version: 8.23.4
     devDependencies:
       '@arethetypeswrong/cli':
         specifier: 0.18.5
@@ -206,8 +206,8 @@ importers:
         specifier: 1.3.14
         version: 1.3.14
       amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
+        specifier: 2.4.6
+        version: 2.4.6
     optionalDependencies:
       '@opentelemetry/core':
         specifier: 3.1.2
@@ -258,8 +258,8 @@ importers:
         specifier: 3.4.0
         version: 3.4.0
       amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
+        specifier: 2.4.6
+        version: 2.4.6
       rabbitmq-client:
         specifier: 5.0.8
         version: 5.0.8
@@ -325,7 +325,7 @@ importers:
         version: 12.7.0(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/microservices@12.6.3)(reflect-metadata@0.2.2)(rxjs@7.8.2)
       '@nestjs/microservices':
         specifier: 12.6.3
-        version: 12.6.3(@grpc/grpc-js@1.14.7)(@nats-io/transport-node@3.4.0)(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/core@12.7.0)(amqp-connection-manager@5.0.1(amqplib@2.3.1))(amqplib@2.3.1)(reflect-metadata@0.2.2)(rxjs@7.8.2)
+        version: 12.6.3(@grpc/grpc-js@1.14.7)(@nats-io/transport-node@3.4.0)(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/core@12.7.0)(amqp-connection-manager@5.0.1(amqplib@2.4.6))(amqplib@2.4.6)(reflect-metadata@0.2.2)(rxjs@7.8.2)
       '@seriousme/openapi-schema-validator':
         specifier: 2.11.0
         version: 2.11.0
@@ -343,10 +343,10 @@ importers:
         version: 8.20.0
       amqp-connection-manager:
         specifier: 5.0.1
-        version: 5.0.1(amqplib@2.3.1)
+        version: 5.0.1(amqplib@2.4.6)
       amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
+        specifier: 2.4.6
+        version: 2.4.6
       axe-core:
         specifier: 4.14.1
         version: 4.14.1
@@ -379,7 +379,7 @@ importers:
         version: 5.0.8
       rascal:
         specifier: 21.0.1
-        version: 21.0.1(amqplib@2.3.1)
+        version: 21.0.1(amqplib@2.4.6)
       reflect-metadata:
         specifier: 0.2.2
         version: 0.2.2
@@ -396,8 +396,8 @@ importers:
         specifier: npm:@azure/service-bus@7.9.5
         version: '@azure/service-bus@7.9.5'
       ws:
-        specifier: 8.23.0
-        version: 8.23.0
+        specifier: 8.23.4
+        version: 8.23.4
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -423,8 +423,8 @@ importers:
         specifier: 3.4.0
         version: 3.4.0
       amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
+        specifier: 2.4.6
+        version: 2.4.6
 
   packages/admin:
     dependencies:
@@ -458,6 +458,9 @@ importers:
       '@nats-io/nats-core':
         specifier: ^3.4.0
         version: 3.4.0
+      '@prometheus-io/client':
+        specifier: 0.16.1
+        version: 0.16.1
       '@valibot/to-json-schema':
         specifier: 1.8.1
         version: 1.8.1(valibot@1.6.0)
@@ -465,23 +468,20 @@ importers:
         specifier: 0.9.12
         version: 0.9.12
       amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
+        specifier: 2.4.6
+        version: 2.4.6
       leven:
         specifier: 4.1.0
         version: 4.1.0
       pino:
         specifier: 10.4.0
         version: 10.4.0
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
       valibot:
         specifier: 1.6.0
         version: 1.6.0
       ws:
-        specifier: 8.23.0
-        version: 8.23.0
+        specifier: 8.23.4
+        version: 8.23.4
     devDependencies:
       '@nats-io/transport-node':
         specifier: 3.4.0
@@ -520,8 +520,8 @@ importers:
         specifier: 4.1.1
         version: 4.1.1
       amqplib:
-        specifier: 2.3.1
-        version: 2.3.1
+        specifier: 2.4.6
+        version: 2.4.6
       rabbitmq-client:
         specifier: 5.0.8
         version: 5.0.8
@@ -2008,6 +2008,10 @@ packages:
     resolution: {integrity: sha512-pOr5+q1fLYKwFN3LAJuGZEnfXDcQ73zqgDHMtGy+K+uIoUqyY+6MeDCWFwfu+4EFuq76I5EPFofoNAI+Bmmq4A==}
     engines: {node: '>=22.13'}
 
+  '@prometheus-io/client@0.16.1':
+    resolution: {integrity: sha512-XkFPsGFGoSs/UMg/vh0QLDpanl/tsrOV5PLHdpGe8Ho+ir/Llhytr15j6y8ZwLrpIGzK9gTVVpIalA6C4UjUZw==}
+    engines: {node: ^22 || ^24 || >=26}
+
   '@protobufjs/aspromise@1.1.2':
     resolution: {integrity: sha512-j+gKExEuLmKwvz3OgROXtrJ2UG2x8Ch2YZUxahh+s1F2HZ+wAceUNLkvy6zKCPVRkU++ZWQrdxsUeQXmcg4uoQ==}
 
@@ -2654,8 +2658,8 @@ packages:
     resolution: {integrity: sha512-jwSftI4QjS3mizvnSnOrPGYiUnm1vI2OP1iXeOUz5pb74Ua0nbf6nPyyTzuiCLEE3fMpaJORXh2K/TQ08H5xGA==}
     engines: {node: '>=10'}
 
-  amqplib@2.3.1:
-    resolution: {integrity: sha512-0njHPLSE/xJUBeLWGgzniMuzTeyUt3o7WmAJobBlbSnvOTe9l5PxrlA+5iZW8spKteijDnkIZI81zAFV2Wzulw==}
+  amqplib@2.4.6:
+    resolution: {integrity: sha512-dqepIY7Zi8wDSHsdAoxZLYvPW6U5bkXGFAZ8mdSqVs+j72lK8fIp2qITGZvj4+H7DrCdMANKY/pLRakvg0c+JA==}
     engines: {node: '>=18'}
 
   ansi-escapes@4.3.2:
@@ -4041,10 +4045,6 @@ packages:
     resolution: {integrity: sha512-cdGef/drWFoydD1JsMzuFf8100nZl+GT+yacc2bEced5f9Rjk4z+WtFUTBu9PhOi9j/jfmBPu0mMEY4wIdAF8A==}
     engines: {node: '>= 0.6.0'}
 
-  prom-client@15.1.3:
-    resolution: {integrity: sha512-6ZiOBfCywsD4k1BN9IX0uZhF+tJkV8q8llP64G5Hajs4JOeVLPCwpPVcpXy3BwYiUGgyJzsJJQeOIv7+hDSq8g==}
-    engines: {node: ^16 || ^18 || >=20}
-
   promise-breaker@7.0.0:
     resolution: {integrity: sha512-bjYI+g+J8NZEugNDu1+Mp7emS2lyGbDnhJ/6hFqUwnyvfMnpQ+ZhTXQjibRcJg6n/D+YlHRv3mXrkA3Gz0URcg==}
 
@@ -4589,8 +4589,8 @@ packages:
     resolution: {integrity: sha512-+QU2zd6OTD8XWIJCbffaiQeH9U73qIqafo1x6V1snCWYGJf6cVE0cDR4D8xRzcEnfI21IFrUPzPGtcPf8AC+Rw==}
     engines: {node: ^14.17.0 || ^16.13.0 || >=18.0.0}
 
-  ws@8.23.0:
-    resolution: {integrity: sha512-wCkmX8QMOrKjgO8HW2WyDbTSGeqkocxgDzS9iR79rEAexty6/2qzilx3Ag8Tqf9ykop3irLKle0MtVn5qjVnoQ==}
+  ws@8.23.4:
+    resolution: {integrity: sha512-fCvBW950sCPQdxt9hnxMvBNfEuoVX+yoX47AfFV1lrNkH2UVa51ek9M44MbNYqJ8yL6akB3JNdzSYGjeDv3DMw==}
     engines: {node: '>=10.0.0'}
     peerDependencies:
       bufferutil: ^4.0.1
@@ -5835,9 +5835,9 @@ snapshots:
       tslib: 2.9.1
       uid: 2.0.2
     optionalDependencies:
-      '@nestjs/microservices': 12.6.3(@grpc/grpc-js@1.14.7)(@nats-io/transport-node@3.4.0)(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/core@12.7.0)(amqp-connection-manager@5.0.1(amqplib@2.3.1))(amqplib@2.3.1)(reflect-metadata@0.2.2)(rxjs@7.8.2)
+      '@nestjs/microservices': 12.6.3(@grpc/grpc-js@1.14.7)(@nats-io/transport-node@3.4.0)(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/core@12.7.0)(amqp-connection-manager@5.0.1(amqplib@2.4.6))(amqplib@2.4.6)(reflect-metadata@0.2.2)(rxjs@7.8.2)
 
-  '@nestjs/microservices@12.6.3(@grpc/grpc-js@1.14.7)(@nats-io/transport-node@3.4.0)(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/core@12.7.0)(amqp-connection-manager@5.0.1(amqplib@2.3.1))(amqplib@2.3.1)(reflect-metadata@0.2.2)(rxjs@7.8.2)':
+  '@nestjs/microservices@12.6.3(@grpc/grpc-js@1.14.7)(@nats-io/transport-node@3.4.0)(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/core@12.7.0)(amqp-connection-manager@5.0.1(amqplib@2.4.6))(amqplib@2.4.6)(reflect-metadata@0.2.2)(rxjs@7.8.2)':
     dependencies:
       '@nestjs/common': 12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2)
       '@nestjs/core': 12.7.0(@nestjs/common@12.6.3(reflect-metadata@0.2.2)(rxjs@7.8.2))(@nestjs/microservices@12.6.3)(reflect-metadata@0.2.2)(rxjs@7.8.2)
@@ -5848,8 +5848,8 @@ snapshots:
     optionalDependencies:
       '@grpc/grpc-js': 1.14.7
       '@nats-io/transport-node': 3.4.0
-      amqp-connection-manager: 5.0.1(amqplib@2.3.1)
-      amqplib: 2.3.1
+      amqp-connection-manager: 5.0.1(amqplib@2.4.6)
+      amqplib: 2.4.6
 
   '@nodable/entities@3.1.0': {}
 
@@ -6019,6 +6019,11 @@ snapshots:
   '@pkgr/core@0.3.6': {}
 
   '@pnpm/deps.graph-sequencer@1100.0.1': {}
+
+  '@prometheus-io/client@0.16.1':
+    dependencies:
+      '@opentelemetry/api': 1.10.0
+      tdigest: 0.1.3
 
   '@protobufjs/aspromise@1.1.2':
     optional: true
@@ -6206,7 +6211,7 @@ snapshots:
 
   '@types/amqplib@2.2.1':
     dependencies:
-      amqplib: 2.3.1
+      amqplib: 2.4.6
 
   '@types/argparse@1.0.38': {}
 
@@ -6537,10 +6542,10 @@ snapshots:
       promise-breaker: 7.0.0
       typed-emitter: 2.1.0
 
-  amqp-connection-manager@5.0.1(amqplib@2.3.1):
+  amqp-connection-manager@5.0.1(amqplib@2.4.6):
     dependencies:
       '@types/chai-as-promised': 8.0.2
-      amqplib: 2.3.1
+      amqplib: 2.4.6
       promise-breaker: 7.0.0
       typed-emitter: 2.1.0
 
@@ -6549,7 +6554,7 @@ snapshots:
       buffer-more-ints: 1.0.0
       url-parse: 1.5.10
 
-  amqplib@2.3.1: {}
+  amqplib@2.4.6: {}
 
   ansi-escapes@4.3.2:
     dependencies:
@@ -8084,11 +8089,6 @@ snapshots:
 
   process@0.11.10: {}
 
-  prom-client@15.1.3:
-    dependencies:
-      '@opentelemetry/api': 1.10.0
-      tdigest: 0.1.3
-
   promise-breaker@7.0.0: {}
 
   protobufjs@7.6.6:
@@ -8128,9 +8128,9 @@ snapshots:
 
   rabbitmq-client@5.0.8: {}
 
-  rascal@21.0.1(amqplib@2.3.1):
+  rascal@21.0.1(amqplib@2.4.6):
     dependencies:
-      amqplib: 2.3.1
+      amqplib: 2.4.6
       async: 3.2.6
       debug: 4.4.3
       forward-emitter: 0.1.1
@@ -8617,7 +8617,7 @@ snapshots:
       imurmurhash: 0.1.4
       signal-exit: 4.1.0
 
-  ws@8.23.0: {}
+  ws@8.23.4: {}
 
   wsl-utils@0.1.0:
     dependencies:

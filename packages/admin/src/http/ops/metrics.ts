@@ -186,7 +186,7 @@ function ofArrivals({ virtualHosts }: Report, prefix: string): Metric {
 }
 
 async function aggregate(processes: (readonly object[])[]): Promise<string> {
-  const { AggregatorRegistry } = await import("prom-client");
+  const { AggregatorRegistry } = await import("@prometheus-io/client");
   const slices = new Slices();
   const texts: string[] = [];
   // A metric may have a value for each of thousands of queues.

@@ -11,14 +11,14 @@ import type {
 } from "@amqp/broker";
 import type { QueueSize } from "@amqp/core/ports";
 import { within } from "@amqp/util";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import type { HealthWatch } from "../../health/watch.ts";
 import { readFreeStorage } from "../free-storage.ts";
 
 /** A scrape goes without sizes rather than wait for them. */
 const SIZES_TIMEOUT_MS = 2_000;
 
-/** A metric in the form in which prom-client hands it from process to process. */
+/** A metric in the form in which the Prometheus client hands it from process to process. */
 export interface Metric {
   readonly name: string;
   readonly help: string;
@@ -91,7 +91,7 @@ export type Detail = "problems" | "totals" | "queues";
 export async function processMetrics(): Promise<readonly object[]> {
   own ??= startProcessMetrics();
   const metrics = await (await own).getMetricsAsJSON();
-  // prom-client omits metrics that cannot be summed. The start time of several processes is the earliest one.
+  // The library omits metrics that cannot be summed. The start time of several processes is the earliest one.
   return metrics.map((metric) => (metric.aggregator === "omit" ? { ...metric, aggregator: "min" } : metric));
 }
 
@@ -99,7 +99,7 @@ let own: Promise<Registry> | undefined;
 
 async function startProcessMetrics(): Promise<Registry> {
   // Loaded on the first request, since many gateways never get one.
-  const { collectDefaultMetrics, Registry } = await import("prom-client");
+  const { collectDefaultMetrics, Registry } = await import("@prometheus-io/client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   // Gauges that are named like counters: the same numbers are there by type.
