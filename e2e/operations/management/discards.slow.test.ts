@@ -163,7 +163,7 @@ it("counts unroutable messages for their exchange and channel, and names their p
   await channel.assertExchange("parcels", "topic");
   await channel.bindQueue("dead", "parcels", "right");
   await publish(channel, "parcels", "right", {});
-  await publish(channel, "parcels", "wrong", { messageId: "plain" });
+  await publish(channel, "parcels", "wrong", { messageId: "plain", correlationId: "order-1042" });
   await publish(channel, "parcels", "wrong", { messageId: "copied", CC: ["other"] });
   await publish(channel, "parcels", "wrong", { messageId: "returned", mandatory: true });
   const connection = await connectTo(gateways[1].port, LOGIN_10);
@@ -176,6 +176,9 @@ it("counts unroutable messages for their exchange and channel, and names their p
     .toMatchObject(
       ["7", "copied", "plain"].map((id) => ({ message_id: id, reason: "unroutable", publisher: { user: "admin" } })),
     );
+  expect(await http.get("discards/shop?search=order-1042")).toMatchObject([
+    { message_id: "plain", correlation_id: "order-1042" },
+  ]);
   expect((await http.get("exchanges/shop/parcels")).message_stats).toMatchObject({
     publish_in: 5,
     publish_out: 1,

@@ -22,7 +22,11 @@ export class EntityDiscards {
     const token = tokenIn(this.#root, subject);
     const name = this.#paths.get(token) ?? this.#find(token);
     const properties = message?.properties;
-    const identity = { messageId: idToText(properties?.messageId), routingKey: properties?.subject };
+    const identity = {
+      messageId: idToText(properties?.messageId),
+      correlationId: idToText(properties?.correlationId),
+      routingKey: properties?.subject,
+    };
     // A deleted entity has no record, and gets no counter.
     if (name !== undefined || reason === "deleted")
       this.#recorder.record({

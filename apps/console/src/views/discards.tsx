@@ -95,7 +95,8 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
         <input
           type="search"
           aria-label="Message id or routing key"
-          placeholder="Message id or routing key…"
+          placeholder="Id or routing key…"
+          title="A part of the message id, the correlation id or the routing key"
           value={search}
           onInput={({ currentTarget }) => change(route, { search: currentTarget.value })}
         />

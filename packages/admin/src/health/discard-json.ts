@@ -41,12 +41,13 @@ export interface DiscardJson
   readonly explanation: string;
   readonly routing_key: string | undefined;
   readonly message_id: string | undefined;
+  readonly correlation_id?: string | undefined;
   readonly publisher: Readonly<Record<"client" | "user" | "peer", string>> | undefined;
 }
 
 /** Adds the explanation, and names the publisher. */
 export function discardToJson(
-  { routingKey, messageId, publisher, keptFor, ...report }: DiscardReport,
+  { routingKey, messageId, correlationId, publisher, keptFor, ...report }: DiscardReport,
   vhost: string,
 ): DiscardJson {
   return {
@@ -59,6 +60,7 @@ export function discardToJson(
     }),
     routing_key: routingKey,
     message_id: messageId,
+    correlation_id: correlationId,
     publisher: publisher && { client: toClient(publisher).name, user: publisher.user, peer: publisher.peer },
   };
 }

@@ -166,6 +166,9 @@ export class Discards implements DiscardRecorder {
       exchange: copyText(address?.exchange),
       routingKey: copyText(address?.routingKey),
       messageId: copyText(message.messageId ?? (properties && this.#codec.messageIdOf?.(properties, format))),
+      correlationId: copyText(
+        message.correlationId ?? (properties && this.#codec.messageIdOf?.(properties, format, "correlationId")),
+      ),
       publisher: publisher && toPublisher(publisher),
     };
   }
@@ -215,7 +218,8 @@ function matches(report: DiscardReport, { place, reason, messageId, routingKey, 
     (reason === undefined || reason === report.reason) &&
     (messageId === undefined || messageId === report.messageId) &&
     (routingKey === undefined || routingKey === report.routingKey) &&
-    (search === undefined || [report.messageId, report.routingKey].some((text) => text?.includes(search)))
+    (search === undefined ||
+      [report.messageId, report.correlationId, report.routingKey].some((text) => text?.includes(search)))
   );
 }
 

@@ -43,6 +43,7 @@ export interface MessageIdentity {
   readonly exchange?: string | undefined;
   readonly routingKey?: string | undefined;
   readonly messageId?: string | undefined;
+  readonly correlationId?: string | undefined;
 }
 
 /** A message in the form that its caller has. Its subject and properties are decoded only if the discard is listed. */
@@ -100,10 +101,10 @@ export interface DiscardTotal {
 }
 
 /** Selects the discards that match all given fields. */
-export interface DiscardQuery extends Omit<MessageIdentity, "exchange"> {
+export interface DiscardQuery extends Omit<MessageIdentity, "exchange" | "correlationId"> {
   readonly place?: DiscardPlace | undefined;
   readonly reason?: string | undefined;
-  /** A part of the message id or of the routing key. */
+  /** A part of the message id, the correlation id or the routing key. */
   readonly search?: string | undefined;
   /** Includes the messages of exclusive queues, which the right to read does not cover. Only for administrators. */
   readonly withExclusive?: boolean | undefined;

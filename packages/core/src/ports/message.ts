@@ -98,7 +98,11 @@ export interface RoutingFields {
 /** The operations on properties that front ends provide, since core/ reads no properties itself. */
 export interface PropertyCodec {
   routingFields?(message: MessageContent): RoutingFields;
-  messageIdOf?(properties: Properties, format: MessageFormat | undefined): string | undefined;
+  messageIdOf?(
+    properties: Properties,
+    format: MessageFormat | undefined,
+    id?: "messageId" | "correlationId",
+  ): string | undefined;
   /** The time that the publisher gave the message, in seconds since the epoch. */
   timestampOf?(properties: Properties, format: MessageFormat | undefined): number | undefined;
   /** The message group of JMS. */

@@ -4,11 +4,13 @@ import { type Composite, peekProperties } from "@amqp/codec10";
 import type { MessageFormat, Properties } from "@amqp/core/ports";
 
 /** Malformed properties count as absent. */
-export function messageIdOf(properties: Properties, format: MessageFormat | undefined): string | undefined {
+export function messageIdOf(
+  properties: Properties,
+  format: MessageFormat | undefined,
+  id: "messageId" | "correlationId" = "messageId",
+): string | undefined {
   try {
-    return format === "amqp-1.0"
-      ? idToText(peekProperties(properties)?.messageId)
-      : peekProperty(properties, "messageId");
+    return format === "amqp-1.0" ? idToText(peekProperties(properties)?.[id]) : peekProperty(properties, id);
   } catch {
     return undefined;
   }

@@ -261,6 +261,7 @@ export const Discard = v.object({
   exchange: v.optional(text),
   routing_key: v.optional(about(text, "For Service Bus, the subject.")),
   message_id: v.optional(text),
+  correlation_id: v.optional(text),
   publisher: v.optional(v.object({ client: text, user: text, peer: text })),
 });
 export type Discard = Readonly<v.InferOutput<typeof Discard>>;
