@@ -41,12 +41,13 @@ async function bill(connection, billed) {
     channel.ack(order);
     billed();
   });
+  return channel;
 }
 
 const [nats, amqp] = await Promise.all([connectNats({ servers: NATS_URL }), connectAmqp(AMQP_URL)]);
 servePrices(nats);
 const worker = Promise.withResolvers();
-await bill(amqp, worker.resolve);
+const workerChannel = await bill(amqp, worker.resolve);
 
 const trace = headers();
 trace.set("traceparent", `00-${randomBytes(16).toString("hex")}-${randomBytes(8).toString("hex")}-01`);
@@ -60,4 +61,6 @@ for await (const invoice of await ledger.consume()) {
   break;
 }
 await worker.promise;
+// In amqplib, the close of a connection can overtake the last acknowledgement.
+await workerChannel.close();
 await Promise.all([nats.drain(), amqp.close()]);

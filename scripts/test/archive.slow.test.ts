@@ -1,7 +1,7 @@
 /** The archive needs nothing installed, and the manual's fixtures start their brokers from it. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -57,7 +57,7 @@ test("it names its versions, and has their licences", async () => {
 
 test("one with a nats-server that has known faults cannot be published", async () => {
   const NATS_SERVER_BIN = join(temporaryFolder("old-nats"), "nats-server");
-  execFileSync("install", ["/dev/stdin", NATS_SERVER_BIN], { input: "#!/bin/sh\necho nats-server: v2.15.1\n" });
+  writeFileSync(NATS_SERVER_BIN, "#!/bin/sh\necho nats-server: v2.15.1\n", { mode: 0o755 });
   const building = output(process.execPath, ["scripts/archive.mjs", "--for-release"], {
     env: { ...env, NATS_SERVER_BIN },
   });
@@ -68,9 +68,9 @@ test.skipIf(missing("a network namespace", ["unshare", "--net", "--mount", "ip",
   "it carries a message without a network, in a root that has only glibc and the C++ runtime",
   async () => {
     const node = `/${name}/runtime/node`;
-    for (const library of execFileSync("ldd", [join(rootFolder, node)], { encoding: "utf8" }).match(/\/\S+\.so\S*/g) ??
-      [])
-      if (RUNTIME.test(basename(library))) cpSync(library, join(rootFolder, library), { dereference: true });
+    const needed = execFileSync("ldd", [join(rootFolder, node)], { encoding: "utf8" });
+    for (const library of needed.match(/\/\S+\.so\S*/g) ?? [])
+      if (RUNTIME.test(basename(library))) cpSync(realpathSync(library), join(rootFolder, library));
     for (const folder of ["dev", "proc", "tmp"]) mkdirSync(join(rootFolder, folder));
     // The mounts exist only in the namespace, so deleting the folder cannot reach them.
     const script =
