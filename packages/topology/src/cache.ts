@@ -140,8 +140,12 @@ export class TopologyCache {
     return this.#version;
   }
 
-  get size(): { readonly queues: number; readonly bindings: number } {
-    return { queues: this.#queues.size - this.#levelCount, bindings: this.#bindings.size + this.routed.size };
+  get size(): { readonly queues: number; readonly bindings: number; readonly exchanges: number } {
+    return {
+      queues: this.#queues.size - this.#levelCount,
+      bindings: this.#bindings.size + this.routed.size,
+      exchanges: this.#exchanges.size,
+    };
   }
 
   /** The highest revision applied. */

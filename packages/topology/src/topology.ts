@@ -104,7 +104,7 @@ export class Topology {
   }
 
   /** How many queues there are, in any state, and how many records of bindings. */
-  get size(): { readonly queues: number; readonly bindings: number } {
+  get size(): { readonly queues: number; readonly bindings: number; readonly exchanges: number } {
     return this.#cache.size;
   }
 

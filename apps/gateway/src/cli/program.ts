@@ -189,7 +189,7 @@ function addDefinitions(line: Command): void {
       ),
     );
   const importing = group.command("import <file>").option("--dry-run", "show what would change, and change nothing");
-  addPlace(addSettings(importing, ["maxNamespaceQueues", "maxNamespaceBindings"]))
+  addPlace(addSettings(importing, ["maxNamespaceQueues", "maxNamespaceBindings", "maxNamespaceExchanges"]))
     .description("create the definitions that do not exist yet; nothing changes if any of them is refused")
     .addHelpText(
       "after",

@@ -7,7 +7,11 @@ import { ALL_RIGHTS, Managed } from "../managed.ts";
 
 let api: Managed;
 beforeAll(async () => {
-  api = await Managed.boot({ AMQP_MAX_NAMESPACE_QUEUES: "2", AMQP_MAX_NAMESPACE_BINDINGS: "2" });
+  api = await Managed.boot({
+    AMQP_MAX_NAMESPACE_QUEUES: "2",
+    AMQP_MAX_NAMESPACE_BINDINGS: "2",
+    AMQP_MAX_NAMESPACE_EXCHANGES: "2",
+  });
 });
 
 const queues = (names: string) => [...names].map((name) => ({ name, durable: true }));
@@ -24,6 +28,7 @@ const maxQueues = (limit: number) => [{ component: "vhost-limits", name: "limits
 it.for<[string, object]>([
   ["AMQP_MAX_NAMESPACE_QUEUES", { queues: queues("abc") }],
   ["AMQP_MAX_NAMESPACE_BINDINGS", { bindings: bindings("xyz") }],
+  ["AMQP_MAX_NAMESPACE_EXCHANGES", { exchanges: [..."xyz"].map((name) => ({ name, type: "topic" })) }],
   ["max-queues of 0", { parameters: maxQueues(0) }],
   ["max-queues of 1", { parameters: maxQueues(1), queues: queues("ab") }],
   ["no exchange missing", { bindings: [binding({ source: "missing" })] }],
@@ -62,6 +67,17 @@ it("a single declaration counts towards the limits too", async () => {
   const bind = (key: string) => api.ask("POST", "bindings/single/e/amq.direct/q/a", { routing_key: key });
   for (const key of "xy") expect((await bind(key)).status).toBe(201);
   expect((await bind("z")).body?.reason).toContain("limit of 2");
+});
+
+it("a virtual host at its limit of exchanges refuses only new ones, over HTTP and AMQP", async () => {
+  await api.put("vhosts/exchanges");
+  const put = (name: string) => api.ask("PUT", `exchanges/exchanges/${name}`, { type: "topic", durable: true });
+  for (const name of "aba") expect((await put(name)).status).toBeLessThan(300);
+  expect((await put("c")).body?.reason).toContain("raise AMQP_MAX_NAMESPACE_EXCHANGES");
+  const channel = await api.channel("exchanges");
+  channel.on("error", () => undefined);
+  await channel.assertExchange("a", "topic");
+  await expect(channel.assertExchange("c", "topic")).rejects.toThrow(/506.*has 2 exchanges, the limit/);
 });
 
 it("an import gives each user its own rights, and keeps the user of the settings", async () => {

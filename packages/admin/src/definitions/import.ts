@@ -128,13 +128,13 @@ function append<T>(list: T[], items: readonly T[]): void {
 }
 
 function exceededLimits(
-  plan: Pick<Plan, "queues" | "bindings">,
+  plan: Pick<Plan, "exchanges" | "queues" | "bindings">,
   management: Management,
   limits: NamespaceLimits,
   maxQueues: number,
 ): readonly string[] {
   const countNew = (kind: keyof typeof plan): number => plan[kind].filter(({ state }) => state === "new").length;
-  const lacks = (["queues", "bindings"] as const).flatMap(
+  const lacks = (["exchanges", "queues", "bindings"] as const).flatMap(
     (kind) => lackOfRoom(management, limits, kind, countNew(kind)) ?? [],
   );
   const added = countNew("queues");

@@ -1,21 +1,29 @@
-/** The limits of a namespace and of the deployment, for queues and bindings that are created over HTTP or imported. */
+/** The limits of a namespace and of the deployment, for queues, bindings and exchanges that are created over HTTP or imported. */
 import { DEFAULT_LIMITS, type Limits } from "@amqp/broker";
 import type { Management } from "@amqp/protocols";
 
-export type NamespaceLimits = Partial<Pick<Limits, "namespaceQueues" | "namespaceBindings">>;
+const LIMIT_NAMES = {
+  queues: "namespaceQueues",
+  bindings: "namespaceBindings",
+  exchanges: "namespaceExchanges",
+} as const;
 
-/** Why `count` new queues or bindings do not fit; undefined if they do. */
+export type LimitedKind = keyof typeof LIMIT_NAMES;
+export type NamespaceLimits = Partial<Pick<Limits, (typeof LIMIT_NAMES)[LimitedKind]>>;
+
+/** Why `count` new objects of a kind do not fit; undefined if they do. */
 export function lackOfRoom(
   { size }: Management,
   limits: NamespaceLimits,
-  kind: "queues" | "bindings",
+  kind: LimitedKind,
   count: number,
 ): string | undefined {
-  const name = kind === "queues" ? "namespaceQueues" : "namespaceBindings";
+  const name = LIMIT_NAMES[kind];
+  const present = size[kind] ?? 0;
   const limit = limits[name] ?? DEFAULT_LIMITS[name];
-  if (count === 0 || size[kind] + count <= limit) return undefined;
+  if (count === 0 || present + count <= limit) return undefined;
   const setting = `AMQP_MAX_NAMESPACE_${kind.toUpperCase()}`;
-  return `the virtual host has ${size[kind]} ${kind}, and ${count} more would exceed its limit of ${limit}: delete some, or raise ${setting}`;
+  return `the virtual host has ${present} ${kind}, and ${count} more would exceed its limit of ${limit}: delete some, or raise ${setting}`;
 }
 
 /** Why new durable queues of these types do not fit the deployment. It asks the gateways, because a command does not know their limit. */

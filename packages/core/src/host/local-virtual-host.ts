@@ -397,7 +397,7 @@ export class LocalVirtualHost implements VirtualHost {
     return this.#replica.context.topology.queue(toWord("queue", name))?.type === "stream";
   }
 
-  get size(): { readonly queues: number; readonly bindings: number } {
+  get size(): VirtualHost["size"] {
     return this.#replica.context.topology.size;
   }
 

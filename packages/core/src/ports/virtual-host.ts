@@ -356,7 +356,7 @@ export interface VirtualHost {
   /** Provisional, as {@link describeQueue}. */
   isStreamQueue?(name: string): boolean;
   /** How many queues and bindings there are, without the bindings of the default exchange. */
-  readonly size: { readonly queues: number; readonly bindings: number };
+  readonly size: { readonly queues: number; readonly bindings: number; readonly exchanges?: number };
   /** Rises with every change of the topology, or of the user's rights, that this replica has seen. */
   readonly topologyVersion: number;
   /** A refusal is provisional: call {@link sync}, then ask again. */

@@ -148,7 +148,7 @@ export class Management {
   }
 
   /** How many queues and bindings the virtual host has. */
-  get size(): { readonly queues: number; readonly bindings: number } {
+  get size(): VirtualHost["size"] {
     return this.#virtualHost.size;
   }
 

@@ -38,9 +38,10 @@ export interface Limits {
   readonly consumers: number;
   readonly queues: number;
   readonly bindings: number;
-  /** Of one namespace (a tenant, or the flat one), whoever made them: queues, and bindings beside the default exchange's. */
+  /** Of one namespace (a tenant, or the flat one), whoever made them: queues, bindings beside the default exchange's, and declared exchanges. */
   readonly namespaceQueues: number;
   readonly namespaceBindings: number;
+  readonly namespaceExchanges: number;
   /** Octets of a message's body; the maximum of NATS (max_payload) counts too. */
   readonly messageSize: number;
   /** Milliseconds that a client of AMQP 0-9-1 may hold a delivery before its channel is closed; 0: as long as it likes. */
@@ -85,6 +86,7 @@ export const DEFAULT_LIMITS: Limits & { readonly serviceBusChannelMax: number; r
   bindings: 100_000,
   namespaceQueues: 50_000,
   namespaceBindings: 500_000,
+  namespaceExchanges: 100_000,
   messageSize: 128 * MIB,
   ackTimeout: 0,
   transactionTimeout: 30 * 60_000,

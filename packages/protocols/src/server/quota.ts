@@ -9,6 +9,7 @@
 import {
   type BindingSpec,
   type Client,
+  type ExchangeSpec,
   isRefusal,
   type QueueCounts,
   type QueueSpec,
@@ -70,6 +71,16 @@ export class Quota {
     } finally {
       this.#pendingQueues.delete(key);
     }
+  }
+
+  /** Declares an exchange if it exists already, or if its namespace has room for it. */
+  async declareExchange(spec: ExchangeSpec, signal?: AbortSignal): Promise<Refusal | undefined> {
+    const virtualHost = this.#virtualHost();
+    const limit = this.#limits.namespaceExchanges;
+    const isFull = (virtualHost.size.exchanges ?? 0) >= limit;
+    if (isFull && (await virtualHost.checkExchange(spec.name))?.name === "no-exchange")
+      return refuse("too-many-in-namespace", { text: "exchanges", present: `${limit}` });
+    return virtualHost.declareExchange(spec, signal);
   }
 
   declared(name: string): void {

@@ -16,6 +16,7 @@ export function readLimits(given: Gathered): Partial<Limits> {
     bindings: read(given, "maxBindings"),
     namespaceQueues: read(given, "maxNamespaceQueues"),
     namespaceBindings: read(given, "maxNamespaceBindings"),
+    namespaceExchanges: read(given, "maxNamespaceExchanges"),
     messageSize: read(given, "maxMessageSize"),
     ackTimeout: read(given, "consumerTimeout") * 1000,
     transactionTimeout: read(given, "transactionTimeout") * 1000,

@@ -59,6 +59,14 @@ export const LIMIT_SETTINGS = group("Limit", {
     type: COUNT,
     about: "maximum bindings per virtual host",
   },
+  maxNamespaceExchanges: {
+    env: "AMQP_MAX_NAMESPACE_EXCHANGES",
+    flag: "--max-namespace-exchanges",
+    value: "COUNT",
+    fallback: `${DEFAULT_LIMITS.namespaceExchanges}`,
+    type: COUNT,
+    about: "maximum exchanges per virtual host",
+  },
   maxMessageSize: {
     env: "AMQP_MAX_MESSAGE_SIZE",
     flag: "--max-message-size",

@@ -41,7 +41,7 @@ async function declare(
   const { exchange: name, type: kind, durable, autoDelete, internal } = fields;
   const spec = exchangeSpec({ name, kind, durable, autoDelete, internal }, fields.arguments, channel.virtualHost);
   if (isRefusal(spec)) return spec;
-  return channel.virtualHost.declareExchange(spec, channel.connection.client.signal);
+  return channel.connection.quota.declareExchange(spec, channel.connection.client.signal);
 }
 
 async function changeBinding(

@@ -64,7 +64,7 @@ async function create(
       : rights?.check(right, "queue", name);
   if (refused !== undefined) return refused;
   const common = { name, durable, autoDelete: false, arguments: "" };
-  if (isTopic) return await virtualHost.declareExchange({ ...common, kind: "topic", internal: false }, client.signal);
+  if (isTopic) return await quota.declareExchange({ ...common, kind: "topic", internal: false }, client.signal);
   const spec = queueSpec({ ...common, exclusive: false }, [], virtualHost);
   const declared = isRefusal(spec) ? spec : await quota.declareQueue(client, spec);
   return isRefusal(declared) ? declared : undefined;

@@ -68,15 +68,11 @@ async function declareQueue({ client, quota }: LinkConnection): Promise<Refusal 
   return isRefusal(declared) ? declared : declared.name;
 }
 
-async function declareTopic(
-  { virtualHost, client, quota }: LinkConnection,
-  name: string,
-  queue: string,
-): Promise<Refusal | string> {
+async function declareTopic({ client, quota }: LinkConnection, name: string, queue: string): Promise<Refusal | string> {
   const spec = { name, kind: "topic", durable: false, autoDelete: true, internal: false, arguments: "" };
   // No message has this key.
   const binding = { queue, exchange: name, key: randomUUID(), arguments: "" };
   const refusal =
-    quota.forBindings(1) ?? (await virtualHost.declareExchange(spec)) ?? (await quota.bind(client, [binding])).refusal;
+    quota.forBindings(1) ?? (await quota.declareExchange(spec)) ?? (await quota.bind(client, [binding])).refusal;
   return refusal ?? name;
 }

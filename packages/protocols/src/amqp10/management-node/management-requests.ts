@@ -181,7 +181,7 @@ function toMap(
 // --- exchanges ---
 
 async function putExchange(
-  { virtualHost, client }: LinkConnection,
+  { virtualHost, client, quota }: LinkConnection,
   { names: [name = ""], body }: Request,
 ): Promise<Answer | Refusal> {
   if (name === "") return refuse("default-exchange");
@@ -193,7 +193,7 @@ async function putExchange(
     internal: booleanOf(fields, "internal", { absent: false }),
   };
   const spec = exchangeSpec({ name, kind, ...flags }, tableOf(fields.get("arguments")), virtualHost);
-  const refusal = isRefusal(spec) ? spec : await virtualHost.declareExchange(spec, client.signal);
+  const refusal = isRefusal(spec) ? spec : await quota.declareExchange(spec, client.signal);
   return refusal ?? NO_CONTENT;
 }
 

@@ -4,7 +4,7 @@ import type { Management } from "@amqp/protocols";
 import * as v from "valibot";
 import { text } from "../../../input/fields.ts";
 import { Binding, Exchange, Queue } from "../../../input/objects.ts";
-import { lackOfRoom } from "../../../vhosts/quota.ts";
+import { type LimitedKind, lackOfRoom } from "../../../vhosts/quota.ts";
 import { type Access, MEMBER, USER, userWith } from "../access.ts";
 import { type Answer, done, Failure, found, notFound, ok, stored, unlessRefused } from "../answer.ts";
 import { toItem, toList } from "../lists.ts";
@@ -71,8 +71,9 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   }),
   route("PUT exchanges/:vhost/:exchange", userWith({ exchange: "configure" }), {
     body: Exchange,
-    run: async ({ management, exchange, body: { auto_delete: autoDelete, ...body } }) => {
+    run: async ({ management, exchange, body: { auto_delete: autoDelete, ...body } }, api) => {
       const isNew = !management.exchanges().some(({ name }) => name === exchange);
+      checkRoom(management, api, "exchanges", () => isNew);
       unlessRefused(await management.declareExchange(exchange, { ...body, autoDelete }));
       return stored(isNew);
     },
@@ -158,7 +159,7 @@ function findBinding(ends: RequestTo<BindingPath>, key: string): BindingFields |
 }
 
 /** A full virtual host still accepts the declarations that it has. @throws Failure */
-function checkRoom(management: Management, { limits }: Api, kind: "queues" | "bindings", isNew: () => boolean): void {
+function checkRoom(management: Management, { limits }: Api, kind: LimitedKind, isNew: () => boolean): void {
   const lack = lackOfRoom(management, limits, kind, 1);
   if (lack !== undefined && isNew()) throw new Failure(400, "resource_error", lack);
 }
