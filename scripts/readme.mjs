@@ -1,6 +1,6 @@
 /**
  * Prints the tables that come from the code into the documentation: what is not implemented, the differences from RabbitMQ,
- * the settings and the HTTP routes.
+ * the settings, the commands, the HTTP routes, the health warnings and the discards.
  *
  * Run `node scripts/readme.mjs` after changing any of them and building. e2e/docs/readme/tables.test.ts compares the files with
  * the code.
@@ -17,10 +17,22 @@ import { pathToFileURL } from "node:url";
  * @property {Readonly<Record<string, Setting>>} settings
  * @property {readonly {method: string, parts: readonly string[], summary?: string | undefined}[]} routes
  * @property {readonly {names: readonly string[], isBuiltIn: boolean, advice?: string}[]} plugins
+ * @property {CommandTree} commands
+ * @property {Readonly<Record<string, readonly [severity: string, title: string, remedy: string]>>} warnings
+ * @property {Readonly<Record<string, string>>} reasons
+ * @property {Readonly<Record<string, string>>} outcomes
  */
+/** @typedef {{name(): string, summary(): string, description(): string, commands: readonly CommandTree[]}} CommandTree */
 
 /** The documents with tables, relative to the repository. */
-export const DOCUMENTS = ["docs/reference/differences.md", "docs/operators/settings.md", "docs/reference/http-api.md"];
+export const DOCUMENTS = [
+  "docs/reference/differences.md",
+  "docs/operators/settings.md",
+  "docs/reference/http-api.md",
+  "docs/operators/commands.md",
+  "docs/operators/runbook.md",
+  "docs/operators/discards.md",
+];
 
 /**
  * Markdown table rows may hold no bare bar.
@@ -83,6 +95,24 @@ const TABLES = {
     );
   },
 
+  commands: ({ commands }) => table(["command", "effect"], commandRows(commands, "")),
+
+  warnings: ({ warnings }) =>
+    table(
+      ["kind", "severity", "meaning", "alerts", "remedy"],
+      Object.entries(warnings).map(([kind, [severity, title, remedy]]) => [
+        `\`${kind}\``,
+        severity,
+        title,
+        alertsOf(kind).join(", "),
+        cell(remedy),
+      ]),
+    ),
+
+  reasons: ({ reasons }) => table(["reason", "meaning"], meaningRows(reasons)),
+
+  outcomes: ({ outcomes }) => table(["outcome", "meaning"], meaningRows(outcomes)),
+
   settings: ({ settings }) =>
     [...Map.groupBy(Object.values(settings), ({ group }) => group)]
       .map(
@@ -91,6 +121,36 @@ const TABLES = {
       )
       .join("\n\n"),
 };
+
+/** @param {Readonly<Record<string, string>>} meanings */
+const meaningRows = (meanings) =>
+  Object.entries(meanings).flatMap(([name, text]) => (text ? [[`\`${name}\``, text]] : []));
+
+/**
+ * Lists the commands that have no subcommands.
+ * @param {CommandTree} parent
+ * @param {string} prefix
+ * @returns {string[][]}
+ */
+function commandRows(parent, prefix) {
+  return parent.commands.flatMap((command) => {
+    const name = `${prefix}${command.name()}`;
+    // Only the scripts of `completion` call this one.
+    if (name === "complete") return [];
+    if (command.commands.length > 0) return commandRows(command, `${name} `);
+    return [[`\`${name}\``, cell(command.summary() || command.description()).replaceAll("\n", " ")]];
+  });
+}
+
+/**
+ * Finds the alert rules that watch a kind of health warning, or the metric of the same name.
+ * @param {string} kind
+ */
+function alertsOf(kind) {
+  const rules = readFileSync(new URL("../deploy/prometheus/alerts.yml", import.meta.url), "utf8").split("- alert: ");
+  const watches = new RegExp(`"${kind}"|amqp_${kind.replaceAll("-", "_")}\\b`);
+  return rules.filter((rule) => watches.test(rule)).map((rule) => `\`${rule.split("\n")[0]}\``);
+}
 
 /** @param {Setting & {type?: {schema?: {minimum?: number, maximum?: number}}}} setting */
 function toRow({ env, flag, value, fallback, about, type }) {
@@ -121,7 +181,20 @@ if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.a
   const { DIFFERENCES } = await load("e2e/spec/differences.ts");
   const { ROUTES } = await load("packages/admin/src/http/management/routes/routes.ts");
   const { RABBITMQ_PLUGINS: plugins } = await load("packages/admin/src/rabbitmq-plugins.ts");
-  const code = { refusals: notImplemented(), differences: DIFFERENCES, settings: SETTINGS, routes: ROUTES, plugins };
+  const { program } = await load("apps/gateway/src/cli/program.ts");
+  const { KINDS: warnings } = await load("packages/admin/src/health/troubles.ts");
+  const { REASONS: reasons, OUTCOMES: outcomes } = await load("packages/admin/src/health/discard-json.ts");
+  const code = {
+    refusals: notImplemented(),
+    differences: DIFFERENCES,
+    settings: SETTINGS,
+    routes: ROUTES,
+    plugins,
+    commands: program(),
+    warnings,
+    reasons,
+    outcomes,
+  };
   for (const path of DOCUMENTS) {
     const file = new URL(`../${path}`, import.meta.url);
     writeFileSync(file, withTables(readFileSync(file, "utf8"), code));

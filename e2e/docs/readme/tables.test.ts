@@ -3,6 +3,9 @@ import { readFileSync } from "node:fs";
 import { notImplemented } from "@amqp/broker";
 import { SETTINGS } from "@amqp/gateway";
 import { expect, test } from "vitest";
+import { program } from "../../../apps/gateway/src/cli/program.ts";
+import { OUTCOMES, REASONS } from "../../../packages/admin/src/health/discard-json.ts";
+import { KINDS } from "../../../packages/admin/src/health/troubles.ts";
 import { ROUTES } from "../../../packages/admin/src/http/management/routes/routes.ts";
 import { RABBITMQ_PLUGINS } from "../../../packages/admin/src/rabbitmq-plugins.ts";
 import { DOCUMENTS, withTables } from "../../../scripts/readme.mjs";
@@ -14,6 +17,10 @@ const code = {
   settings: SETTINGS,
   routes: ROUTES,
   plugins: RABBITMQ_PLUGINS,
+  commands: program(),
+  warnings: KINDS,
+  reasons: REASONS,
+  outcomes: OUTCOMES,
 };
 
 test.each(DOCUMENTS)("%s has the tables of the code (node scripts/readme.mjs updates it)", (path) => {

@@ -27,7 +27,7 @@ const rules = (parse(read("prometheus/alerts.yml")) as { groups: { rules: { expr
 );
 const dashboard = JSON.parse(read("grafana/amqp-gateway.json")) as { panels: readonly Panel[] };
 const panels = dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
-const documented = read("../docs/operators/monitoring.md");
+const documented = read("../docs/reference/metrics.md");
 
 describe("deploy/", () => {
   it("asks Prometheus for metrics that a gateway has", async () => {

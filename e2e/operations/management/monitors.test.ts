@@ -143,7 +143,7 @@ it("each series of RabbitMQ's published alerts and dashboard exists, or the manu
   const channel = await open();
   await channel.assertQueue("counted");
   await publish(channel, "amq.direct", "nobody", "m");
-  const manual = readFileSync(new URL("../../../docs/operators/monitoring.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../../docs/reference/metrics.md", import.meta.url), "utf8");
   const missing = async (): Promise<readonly string[]> => {
     const pages = ["", "/detailed?family=queue_coarse_metrics&family=queue_consumer_count"].map((path) =>
       scrape(opsPort, path),

@@ -3,7 +3,7 @@ import type { DiscardOutcome, DiscardReason } from "@amqp/broker";
 import type { DiscardReport } from "@amqp/core/ports";
 import { toClient } from "./clients.ts";
 
-const REASONS: Readonly<Record<DiscardReason, string>> = {
+export const REASONS: Readonly<Record<DiscardReason, string>> = {
   unroutable: "No queue or subscription matched the message.",
   expired: "The message expired.",
   maxlen: "The queue had reached its length limit.",
@@ -20,7 +20,7 @@ const REASONS: Readonly<Record<DiscardReason, string>> = {
   no_reply_to: "A NATS service has handled the message. Its answer was dropped, because the message had no reply-to.",
 };
 
-const OUTCOMES: Readonly<Record<DiscardOutcome, string>> = {
+export const OUTCOMES: Readonly<Record<DiscardOutcome, string>> = {
   dropped: "",
   dead_lettered: "The message was dead-lettered.",
   dead_letter_exchange_missing: "The dead letter was lost, because the dead-letter exchange did not exist.",

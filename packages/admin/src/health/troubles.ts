@@ -10,7 +10,7 @@ export const KEYS_REMEDY =
   "consume the messages with distinct keys, take the ids out of their routing keys, or give the broker more memory";
 
 /** The severity, title and default remedy of each kind. */
-const KINDS = {
+export const KINDS = {
   "not-ready": [
     "critical",
     "Gateway not ready",
