@@ -25,5 +25,7 @@ it.for([
   const warn = vi.fn();
   const connection = { info: { version, headers: true, max_payload: 1_048_576 } };
   await checkServer(fake(connection), fake({ account: async () => ({}) }), fake({ warn }));
-  expect(warn.mock.calls.map(([, text]) => text)).toEqual(risks.map((risk) => expect.stringMatching(risk)));
+  const warnings: readonly string[] = warn.mock.calls.map(([, text]) => text);
+  expect(warnings).toHaveLength(Math.min(risks.length, 1));
+  expect(warnings.flatMap((text) => text.split(". It "))).toEqual(risks.map((risk) => expect.stringMatching(risk)));
 });

@@ -7,7 +7,10 @@ it("counts a flood exactly, decodes only a sample, and keeps a rare discard of a
   onTestFinished(() => void vi.useRealTimers());
   let decoded = 0;
   const topology = { root: "amqp", queue: () => undefined, exchange: () => undefined };
-  const codec = { messageIdOf: () => `${decoded++}`.padEnd(1_000) };
+  const codec = {
+    messageIdOf: (_: unknown, _format: unknown, id = "messageId") =>
+      id === "messageId" ? `${decoded++}`.padEnd(1_000) : undefined,
+  };
   const [flooded, quiet] = [new Discards(topology, codec), new Discards(topology, codec)];
   const discard = { kind: "entity", name: "a", reason: "expired", message: { properties: new Uint8Array(2) } } as const;
   vi.advanceTimersByTime(10_000);

@@ -12,12 +12,13 @@ it.for<[string, object, string[]]>([
 ])("a temporary topic that is refused for its %s leaves nothing behind", async ([, change, deleted]) => {
   const quota = {
     declareQueue: async () => ({ name: "q" }),
+    declareExchange: vi.fn(),
     forBindings: vi.fn(),
     bind: async () => ({}),
     deleted: vi.fn(),
     ...change,
   };
-  const virtualHost = { declareExchange: vi.fn(), deleteExchange: vi.fn(), deleteQueue: vi.fn() };
+  const virtualHost = { deleteExchange: vi.fn(), deleteQueue: vi.fn() };
   const connection = {
     quota,
     virtualHost,

@@ -119,9 +119,9 @@ describe("a delayed exchange", () => {
     ...[undefined, 0, -5, "soon", true].map((delay): [unknown, number] => [delay, 0]),
   ])("holds a message with the x-delay %s back for %i ms", ([delay, delayMs]) => {
     const fields = fieldsOf((delay === undefined ? {} : { "x-delay": delay }) as PlainTable);
-    const routed = { queues: new Set(["q"]), via: "x" };
+    const routed = { queues: new Set(["q"]), via: "x", passed: ["x"] };
     expect(walk(() => ({ ...node, isDelaying: true }), "x", ["k"], fields)).toEqual(
-      delayMs === 0 ? routed : { queues: new Set(), via: undefined, delays: [{ exchange: "x", delayMs }] },
+      delayMs === 0 ? routed : { queues: new Set(), via: undefined, passed: [], delays: [{ exchange: "x", delayMs }] },
     );
     expect(walk(() => node, "x", ["k"], fields)).toEqual(routed);
   });
