@@ -114,12 +114,14 @@ class Keyless {
 
   /** Attaches a link, and waits for its credit or its refusal. */
   async link(address?: string): Promise<{ readonly handle: number; readonly error: string | undefined }> {
-    const count = (): number =>
-      this.all("flow").filter(({ linkCredit }) => linkCredit).length + this.all("detach").length;
-    const [before, refusals] = [count(), this.all("detach").length];
     const handle = this.attach(address);
-    await until(() => count() > before);
-    const error = this.all("detach")[refusals]?.error;
+    // Other links can get credit meanwhile.
+    const isOwn = (frame: { readonly handle?: number | undefined }): boolean =>
+      this.all("attach").some((answer) => answer.name === `${handle}` && answer.handle === frame.handle);
+    await until(
+      () => this.all("flow").some((flow) => isOwn(flow) && flow.linkCredit) || this.all("detach").some(isOwn),
+    );
+    const error = this.all("detach").find(isOwn)?.error;
     return { handle, error: error && `${error.condition} ${error.description}` };
   }
 
