@@ -14,7 +14,7 @@ interface Frame {
 
 interface Connection {
   /** The received bytes that are not parsed yet. */
-  readonly rest: Buffer;
+  readonly unparsed: { readonly bytes: Buffer };
   readonly channels: readonly { readonly buffer: { write(frame: Buffer): void } }[];
   readonly stream: { emit(event: "readable"): void };
   recvFrame(): Frame | false;
@@ -45,7 +45,7 @@ export function keepRawProperties(model: ChannelModel): void {
   const receive = connection.recvFrame.bind(connection);
   // It calls itself after each read, so the innermost call has the frame at the start of `rest`.
   connection.recvFrame = () => {
-    const { rest } = connection;
+    const rest = connection.unparsed.bytes;
     const frame = receive();
     if (frame && frame.size !== undefined && frame.fields !== undefined && !received.has(frame.fields))
       received.set(frame.fields, rest.subarray(PROPERTIES_OFFSET, PAYLOAD_OFFSET + rest.readUInt32BE(3)));
