@@ -123,6 +123,19 @@ it("a missing name does not replace the default user with guest", async () => {
   expect(await loginsOf(store)).toEqual(["app:one"]);
 });
 
+it.for([[["root"]], [["root", "root"]], [["root", "renamed"]]])(
+  "a deleted default user stays deleted after starts with the AMQP_USER %j",
+  async ([names = []]) => {
+    const store = emptyStore();
+    await store.configure([defaultUser("app", "one")], vi.fn());
+    await store.change("ada", () => readUser("ada", { password: "two" }));
+    await store.change("app", () => undefined);
+    for (const name of names) await store.configure([administrator(name, "one")], vi.fn());
+    await store.configure([defaultUser("app", "one")], vi.fn());
+    expect(await loginsOf(store)).toEqual(["ada:two"]);
+  },
+);
+
 it("an edit keeps the granted virtual hosts, but not one that was deleted", async () => {
   const store = emptyStore();
   await store.configure([defaultUser("app", "one")], vi.fn());

@@ -96,8 +96,10 @@ export class UserStore implements Users {
     // The `guest` that nobody chose gives way only to a user who is created in its place.
     const replaced = stored.filter((user) => isReplaced(user, wanted) && (users.length > 0 || !user.isDefault));
     // As in RabbitMQ, a default user is for a broker without users. It also succeeds an earlier one, or that of AMQP_USER.
-    const isVacant =
-      replaced.length === stored.length || replaced.some((user) => isDefaultUser(user) || user.permissions === "all");
+    const hasPredecessor = replaced.some(
+      (user) => isDefaultUser(user) || (user.permissions === "all" && !user.isAdditional),
+    );
+    const isVacant = replaced.length === stored.length || hasPredecessor;
     for (const user of wanted.filter(isDefaultUser)) {
       const isNeeded = stored.length === 0 || (isVacant && hasChosenPassword(user));
       const created = isNeeded && user !== keptDefault ? user : undefined;
@@ -112,9 +114,11 @@ export class UserStore implements Users {
         const { addedTags, topicPermissions, limits, revokedVhosts } = existing?.isConfigured ? existing : user;
         const tags = [...new Set([...user.tags, ...(addedTags ?? [])])];
         const added = addedTags?.filter((tag) => !user.tags.includes(tag));
+        const isAdditional = existing === undefined ? !isVacant : existing.isAdditional;
         return {
           ...user,
           tags,
+          ...(isAdditional && { isAdditional }),
           ...(added && { addedTags: added }),
           ...(topicPermissions && { topicPermissions }),
           ...(revokedVhosts && { revokedVhosts }),
