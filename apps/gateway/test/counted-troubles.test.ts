@@ -47,7 +47,7 @@ it("a wrong password: the log names only that client, and the trouble ends five 
     {
       kind: "logins-refused",
       text: expect.stringMatching(/^1 refused login /),
-      remedy: expect.stringMatching(/^correct .* log names/),
+      remedy: expect.stringMatching(/current password .* log names/),
     },
   ]);
   expect(gateway.lines.filter(({ msg }) => msg === "login refused")).toMatchObject([

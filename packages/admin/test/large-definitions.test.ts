@@ -13,7 +13,7 @@ it("plans more bindings than a call can have arguments", async () => {
   const file = { queues: [{ name: "q", durable: false }], bindings: [{ source: "x", destination: "q" }] };
   const definitions = parseDefinitions(JSON.stringify(file), "/");
   const management = fake<Management>({
-    size: { queues: 0, bindings: 0 },
+    size: { queues: 0, bindings: 0, exchanges: 0 },
     preview: async () => ({ queue: () => "new", binding: () => "new" }),
     exchanges: () => [{ name: "x", kind: "direct", arguments: {} }],
     queues: async () => ({ items: [] }),

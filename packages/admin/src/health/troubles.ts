@@ -133,7 +133,7 @@ export const KINDS = {
   "logins-refused": [
     "warning",
     "Logins refused",
-    "give the clients their current password or key, or block them; the gateway's log names their users and addresses",
+    "give the clients their current password or key, or block them; the gateway's log names their addresses, and the users that exist",
   ],
   "issuer-unavailable": [
     "warning",

@@ -1,7 +1,8 @@
 /** Reports every stream of a deployment: its size, its limit, and the health of its replicas. */
 
+import { streamNames } from "@amqp/jetstream";
 import type { StreamInfo } from "@amqp/jetstream/internal";
-import { accountUsage, clientRequests, type Deployment, orUnlimited, readNames } from "@amqp/jetstream/internal";
+import { accountUsage, clientRequests, type Deployment, orUnlimited } from "@amqp/jetstream/internal";
 import { diskSpace } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { queueOfSubject } from "../side/specs.ts";
@@ -58,7 +59,7 @@ export async function readStorage(
   const captured = new Map<string, readonly string[]>();
   for (const [name, info] of listed) {
     const subject = republishedSubjects(info);
-    if (subject !== undefined) captured.set(name, await readNames(requests, "STREAM.NAMES", "streams", { subject }));
+    if (subject !== undefined) captured.set(name, await streamNames(requests, subject));
   }
   return [...listed].map(([name, info]) => {
     const replicas = Number(info?.config.num_replicas ?? Number.NaN);
