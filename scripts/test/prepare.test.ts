@@ -31,5 +31,5 @@ it("reports its progress on the terminal, although npm hides the script's output
   needs("Linux's /dev and /proc");
   const command = `"${process.execPath}" scripts/prepare.mjs >/dev/null 2>&1`;
   const { stdout } = spawnSync("script", ["-qc", command, "/dev/null"], { cwd, env, encoding: "utf8" });
-  expect(stdout).toContain("amqp: step 2 of 3, downloading the build tools");
+  expect(stdout).toContain("amqp: step 1 of 3, downloading pnpm");
 });
