@@ -266,7 +266,12 @@ it("keeps and drains Service Bus messages above a new limit", async () => {
   const second = await gateway({ NATS_URL: url, AMQP_STREAM_MAX_BYTES: "300000" });
   const sender = connect(connectionString(second.port)).createSender("jobs");
   expect(await fill(sender)).toBe(0);
-  await deadLetterAll(second, 8);
+  // Beyond the reserve, only writes that add no bytes are stored.
+  const receiver = connect(connectionString(second.port)).createReceiver("jobs");
+  for (let count = 0; count < 6; count++)
+    for (const message of await receiver.receiveMessages(1)) await receiver.completeMessage(message);
+  await receiver.close();
+  await deadLetterAll(second, 2);
   await sender.sendMessages(MESSAGE);
 });
 
