@@ -41,10 +41,12 @@ it("a peek fails if no server answers for the stream", async () => {
 async function expectDrainToFail(peer: Peer, handle: number): Promise<void> {
   peer.frames.length = 0;
   peer.flow(handle, 1, true);
-  expect(await until(() => peer.frames[0] ?? false)).toMatchObject({
-    type: "detach",
-    error: { condition: "amqp:internal-error" },
-  });
+  // The drain is answered too, because a client that waits for that answer would otherwise hang.
+  await until(() => peer.frames.length > 1);
+  expect(peer.frames.slice(0, 2)).toMatchObject([
+    { type: "flow", linkCredit: 0 },
+    { type: "detach", error: { condition: "amqp:internal-error" } },
+  ]);
 }
 
 it.each(["plain", "entity"])("a drain of '%s' fails if no server answers for its consumer", async (address) => {
