@@ -39,7 +39,7 @@ test("it brings its types and runs", () => {
 test("it depends on the codec alone and holds no test", () => {
   const installed = join(packed.folder, "node_modules/@amqp/engine10");
   const manifest = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
-  expect(manifest.dependencies).toEqual({ "@amqp/codec10": expect.stringMatching(/^\^\d/) });
+  expect(manifest.dependencies).toEqual({ "@amqp/codec10": expect.stringMatching(/^\d/) });
   expect(readdirSync(join(packed.folder, "node_modules")).filter((name) => !name.startsWith("."))).toEqual(["@amqp"]);
   expect(readdirSync(installed).sort()).toEqual(["LICENSE", "README.md", "dist", "package.json", "src"]);
 });
