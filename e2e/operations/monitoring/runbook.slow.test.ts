@@ -45,7 +45,7 @@ describe("docs/operators/runbook.md", () => {
     const run = (): string => {
       const here = command.replace("15692", `${opsPort(gateway)}`);
       const { stdout, stderr, status } = spawnSync("sh", ["-c", here], { env, encoding: "utf8" });
-      return status === 0 ? stdout : `exit code ${status}: ${stderr}`;
+      return status === 0 ? stdout : `exit code ${status}: ${stdout}${stderr}`;
     };
     // The stream and its queues are known a moment later.
     await expect.poll(run, { interval: 500 }).toMatch(/^(?!exit code)./);
