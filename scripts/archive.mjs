@@ -110,14 +110,14 @@ function addLicences(target, nodeLicence) {
 }
 
 /**
- * Starts a test broker through the launcher, without the builder's own nats-server.
+ * Starts a test broker through the launcher, without the builder's own nats-server and the options of its Node.js.
  * @param {string} target
  * @param {NodeJS.ProcessEnv} env
  */
 async function startOnce(target, env) {
   const launcher = join(target, LAUNCHER);
   const child = spawn(IS_WINDOWS ? `"${launcher}" test-broker` : launcher, IS_WINDOWS ? [] : ["test-broker"], {
-    env: { ...env, NATS_SERVER_BIN: "" },
+    env: { ...env, NATS_SERVER_BIN: "", NODE_OPTIONS: "" },
     shell: IS_WINDOWS,
   });
   const [exited, log] = [once(child, "exit"), child.stderr.toArray()];
