@@ -104,6 +104,8 @@ async function startProcessMetrics(): Promise<Registry> {
   collectDefaultMetrics({ register: registry });
   // Gauges that are named like counters: the same numbers are there by type.
   for (const what of ["handles", "requests", "resources"]) registry.removeSingleMetric(`nodejs_active_${what}_total`);
+  // Prometheus refuses a type in a metric's name.
+  for (const type of ["summary", "histogram"]) registry.removeSingleMetric(`nodejs_eventloop_utilization_${type}`);
   return registry;
 }
 
