@@ -63,6 +63,17 @@ it("an inlet neither takes over nor deletes another application's objects", asyn
   expect(await site.http.get("shovels")).toEqual([]);
 });
 
+it.for(["QUEUES", "EXCHANGES", "BINDINGS"])("a new inlet needs room among the %s of its virtual host", async (kind) => {
+  const setting = `AMQP_MAX_NAMESPACE_${kind}`;
+  const set = (name: string) =>
+    runCommand(["inlet", "set", name, "--exchange", "jobs"], { NATS_URL: site.gateway.natsUrl, [setting]: "1" });
+  await inlet("set", "first", "--exchange", "jobs");
+  expect(await set("second")).toMatchObject(refusal(`raise ${setting}`));
+  expect(await set("first")).toMatchObject({ code: 0 });
+  expect(JSON.parse((await inlet("list")).out)).toMatchObject([{ name: "first" }]);
+  await inlet("delete", "first");
+});
+
 it("where there are no shovels, an inlet is refused with the reason", async () => {
   const args = ["inlet", "set", "in", "--exchange", "jobs"];
   const { gateway } = await openSite("hip");

@@ -6,6 +6,7 @@ import type { Management } from "@amqp/broker/internal";
 import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import type { Command } from "commander";
+import { readLimits } from "../config/broker/limits.ts";
 import { gatherSettings } from "../config/sources/gather.ts";
 import { settingFlags } from "../config/sources/options.ts";
 import { addToAudit } from "../nats/command-audit.ts";
@@ -159,10 +160,10 @@ export function addInlets(line: Command, machine: Machine, examples: Examples): 
     "set orders-in --exchange orders",
   ).requiredOption("--exchange <name>", "the exchange that routes its messages");
   addPlace(set).action((name: string, { vhost, exchange }: Options) => {
-    if (!runsShovels(gatherSettings(settingFlags(set), machine.env).auth?.text ?? ""))
-      throw new BootError("an inlet is a shovel", NEEDS_OWN_USERS);
+    const settings = gatherSettings(settingFlags(set), machine.env);
+    if (!runsShovels(settings.auth?.text ?? "")) throw new BootError("an inlet is a shovel", NEEDS_OWN_USERS);
     return withRoot(set, async (root, management) => {
-      await setInlet(root, management, { vhost, name, exchange });
+      await setInlet(root, management, { vhost, name, exchange }, readLimits(settings));
       const { subject } = (await management.inspector.nats?.exchange(name)) ?? {};
       print(`Publish through JetStream to ${subject}.KEY, or to ${subject} for an empty routing key.`);
       noteMissingExchange(management, exchange);

@@ -8,10 +8,13 @@ import type { Management } from "@amqp/protocols";
 import { checkWord, WORD_OCTETS } from "@amqp/translator";
 import { sleep } from "@amqp/util";
 import { findShovel, SHOVEL, storedShovels, toShovelParameter } from "../shovels/store.ts";
+import { type LimitedKind, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
 
 /** How long a deletion waits for the shovel to empty the queue. */
 const DRAIN_TIMEOUT_MS = 5_000;
 const DRAIN_POLL_INTERVAL_MS = 100;
+/** An inlet has one object of each of these kinds. */
+const PARTS: readonly LimitedKind[] = ["queues", "exchanges", "bindings"];
 
 export interface Inlet {
   readonly vhost: string;
@@ -40,7 +43,12 @@ function findInlet(root: Management, vhost: string, name: string): Inlet | undef
 }
 
 /** Creates an inlet, or its missing parts. `management` is that of its virtual host. @throws InletError */
-export async function setInlet(root: Management, management: Management, inlet: Inlet): Promise<void> {
+export async function setInlet(
+  root: Management,
+  management: Management,
+  inlet: Inlet,
+  limits: NamespaceLimits,
+): Promise<void> {
   const { vhost, name, exchange } = inlet;
   if (exchange === "" || exchange === "amq.default" || exchange === name)
     throw new InletError("an inlet needs a named exchange, and a name that differs from that exchange's");
@@ -54,6 +62,8 @@ export async function setInlet(root: Management, management: Management, inlet: 
     throw new InletError(`the inlet ${name} feeds the exchange ${known.exchange}; delete it first`);
   const taken = known === undefined ? findNamesake(root, management, inlet) : undefined;
   if (taken !== undefined) throw new InletError(`the ${taken} ${name} exists; choose another name for the inlet`);
+  const [lack] = PARTS.flatMap((kind) => lackOfRoom(management, limits, kind, known === undefined ? 1 : 0) ?? []);
+  if (lack !== undefined) throw new InletError(lack);
   check(await root.changeSettings({ part: "parameters", set: toShovelParameter(root, vhost, name, shovelOf(inlet)) }));
   // The shovel declares a missing queue in the same way.
   const queue = await management.declareQueue(name, { durable: true });
