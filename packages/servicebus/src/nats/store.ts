@@ -149,6 +149,8 @@ export class Store {
   /** Called after a standalone server has restarted, and so has forgotten which messages are held. */
   restarted: () => void = () => undefined;
   restarts: number = 0;
+  /** When this gateway started or last saw such a restart, by the monotonic clock. */
+  runningSince: number = performance.now();
   /** Counts a discard for the entity that has this subject. */
   discarded: (subject: string, discard: EntityDiscard) => void = () => undefined;
   #freshness: Freshness | undefined;
@@ -656,6 +658,7 @@ export class Store {
     this.#pings.up();
     if (!isRestarted) return;
     this.restarts++;
+    this.runningSince = performance.now();
     this.restarted();
   }
 }

@@ -52,6 +52,12 @@ export class OrphanedLocks {
     return !(await this.#store.holders.isHeldElsewhere(this.#name, sequence, previous, timeoutMs));
   }
 
+  /** Whether a client may still have a valid token for the message: the last gateway's stop and a restart of NATS end locks without a record. */
+  mayHaveToken({ attempts, time }: Delivery, record: MessageRecord | undefined): boolean {
+    const unchangedMs = this.#store.clock.now() - (record?.time ?? time);
+    return attempts - 1 !== (record?.attempts ?? 0) && unchangedMs > performance.now() - this.#store.runningSince;
+  }
+
   #hasReturned(sequence: number, attempts: number): boolean {
     return sequence <= this.#forgottenUpTo || this.#returns.get(sequence) === attempts;
   }

@@ -435,7 +435,10 @@ export class Queue implements Target {
     return this.#lock(message, record, since, showsToken);
   }
 
-  /** The message's record, which includes a delivery whose lock ended with its gateway. As in Azure, those of dead letters do not count. */
+  /**
+   * The message's record, which includes a delivery whose lock ended with its gateway. As in Azure, those of dead letters do not
+   * count. A new record also voids the earlier token, which could otherwise take the new holder's lock after a crash.
+   */
   async #readForHolder(
     message: Delivery,
     since: number,
@@ -443,14 +446,17 @@ export class Queue implements Target {
   ): Promise<MessageRecord | undefined> {
     const { sequence, attempts } = message;
     const record = await this.records.readAndFence(sequence);
-    if (this.isSession || this.deadLetters === undefined || (record?.state ?? "active") !== "active") return record;
-    if (expired === undefined && !(await this.orphans.isOrphaned(message, record, this.options.lockDuration)))
-      return record;
+    if (this.isSession || (record?.state ?? "active") !== "active") return record;
+    const hasFailed =
+      this.deadLetters !== undefined &&
+      (expired !== undefined || (await this.orphans.isOrphaned(message, record, this.options.lockDuration)));
+    if (!hasFailed && !this.orphans.mayHaveToken(message, record)) return record;
     // A record must not outlive its message, nor change under another holder.
     const isStored = (await this.#store.get({ seq: sequence })) !== undefined;
     if (!isStored || this.#checking.get(sequence) !== message || this.#isStale(since)) return record;
-    this.use.countReturn("lock_expired");
-    return await this.records.countFailure(sequence, attempts - 1, record);
+    if (hasFailed) this.use.countReturn("lock_expired");
+    const deliveries = this.deliveriesOf(sequence, readMessage(message.body), record) + (hasFailed ? 1 : 0);
+    return await this.records.endLock(sequence, { attempts: attempts - 1, deliveries }, record);
   }
 
   async #isHeldElsewhere({ sequence, deliverySequence }: Delivery): Promise<boolean> {

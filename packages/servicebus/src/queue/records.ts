@@ -172,18 +172,13 @@ export class Records {
     this.#unstoredCounts.delete(sequence);
   }
 
-  /** Counts a failed delivery of an earlier holder. Resolves to the current record. */
-  async countFailure(
+  /** Records that an earlier holder's lock has ended, which voids its token. Resolves to the current record. */
+  async endLock(
     sequence: number,
-    attempts: number,
+    { attempts, deliveries }: { readonly attempts: number; readonly deliveries: number },
     before: MessageRecord | undefined,
   ): Promise<MessageRecord | undefined> {
-    const record = {
-      state: "active",
-      changed: before?.changed ?? [],
-      deliveries: (before?.deliveries ?? 0) + 1,
-      attempts,
-    } as const;
+    const record = { state: "active", changed: before?.changed ?? [], deliveries, attempts } as const;
     // A full store must still deliver.
     const written = await this.#write(sequence, record, before, { kind: "failure" }).catch(() => undefined);
     return written ?? (await this.readAndFence(sequence));
