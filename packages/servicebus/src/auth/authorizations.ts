@@ -12,10 +12,20 @@ interface GuardedLink {
 }
 
 const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
+/** A client can sign any number of scopes, so only the latest of those that led to no entity are kept, up to this size. */
+const MAX_UNPROVEN_BYTES: number = 64 * 1024;
+
+function nameOf({ scope, rights, entity = "" }: Authorization): string {
+  return `${scope} ${rights.join()} ${entity}`;
+}
 
 export class Authorizations {
   /** The longest-lived authorization for each scope and set of rights. */
   readonly #granted: Map<string, Authorization> = new Map<string, Authorization>();
+  /** The names in `#granted` that have led to an entity. */
+  readonly #proven: Set<string> = new Set<string>();
+  /** The names in `#granted` that have led to none, the oldest first. */
+  readonly #unproven: Set<string> = new Set<string>();
   /** From a key that was the connection's password. These do not expire. */
   #ofLogin: readonly Authorization[] = [];
   #guarded: GuardedLink[] = [];
@@ -24,11 +34,38 @@ export class Authorizations {
   namespace: string | undefined;
 
   grant(authorization: Authorization): void {
-    const { scope, rights, namespace, expiresAt, entity = "" } = authorization;
-    this.namespace = namespace;
-    const name = `${scope} ${rights.join()} ${entity}`;
-    if ((this.#granted.get(name)?.expiresAt ?? 0) < expiresAt) this.#granted.set(name, authorization);
+    this.namespace = authorization.namespace;
+    const name = nameOf(authorization);
+    if ((this.#granted.get(name)?.expiresAt ?? 0) < authorization.expiresAt) this.#granted.set(name, authorization);
     this.#schedule();
+  }
+
+  /** Records that a granted token was put for an existing entity. It then stays until it expires. */
+  found(authorization: Authorization): void {
+    const name = nameOf(authorization);
+    this.#unproven.delete(name);
+    if (this.#granted.has(name)) this.#proven.add(name);
+  }
+
+  /** Records that a granted token was put for a missing entity, and forgets the oldest such tokens that no link needs. */
+  notFound(authorization: Authorization): void {
+    const latest = nameOf(authorization);
+    if (this.#proven.has(latest)) return;
+    this.#unproven.delete(latest);
+    let bytes = [...this.#unproven].reduce((sum, name) => sum + name.length, latest.length);
+    for (const name of this.#unproven) {
+      if (bytes <= MAX_UNPROVEN_BYTES) break;
+      bytes -= name.length;
+      this.#unproven.delete(name);
+      if (this.#isNeeded(name)) this.#proven.add(name);
+      else this.#granted.delete(name);
+    }
+    this.#unproven.add(latest);
+  }
+
+  #isNeeded(name: string): boolean {
+    const authorization = this.#granted.get(name);
+    return authorization !== undefined && this.#guarded.some(({ path }) => appliesTo(authorization, path));
   }
 
   /** Replaces the rights of the connection's login, and detaches the links that have lost theirs. */
@@ -82,7 +119,10 @@ export class Authorizations {
   }
 
   #expire(): void {
-    for (const [name, { expiresAt }] of this.#granted) if (expiresAt <= Date.now()) this.#granted.delete(name);
+    for (const [name, { expiresAt }] of this.#granted) {
+      if (expiresAt > Date.now()) continue;
+      for (const names of [this.#granted, this.#proven, this.#unproven]) names.delete(name);
+    }
     for (const { link, path, right } of this.#guarded) {
       const refused = link.detached ? undefined : this.check(path, right);
       if (refused !== undefined) link.detach(errorOf("amqp:unauthorized-access", refused));

@@ -52,6 +52,7 @@ async function putToken(
   const isFound =
     path === "" || (path === withoutNamespace(path) && (await exists(inNamespace(namespace, path)).catch(() => true)));
   if (!isFound) {
+    authorizations.notFound(authorization);
     notFound(path);
     return {
       status: 404,
@@ -59,6 +60,7 @@ async function putToken(
       condition: "amqp:not-found",
     };
   }
+  authorizations.found(authorization);
   return { status: 202, description: "Accepted" };
 }
 

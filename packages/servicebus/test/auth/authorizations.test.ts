@@ -34,6 +34,24 @@ describe("the rights of tokens", () => {
     expect(authorizations.check("other", "Send")).toBeUndefined();
   });
 
+  it("are forgotten for the oldest of many missing entities, unless a link or an existing entity needs them", () => {
+    const put = (scope: string, outcome: "found" | "notFound"): void => {
+      const authorization = { scope, rights: ["Send" as const], namespace: "", expiresAt: Date.now() + 60_000 };
+      authorizations.grant(authorization);
+      authorizations[outcome](authorization);
+    };
+    put("existing", "found");
+    put("existing", "notFound");
+    put("created-later", "notFound");
+    authorizations.guard(link(), "created-later", "Send");
+    const missing = Array.from({ length: 1_000 }, (_, index) => `${index}`.padStart(200, "x"));
+    for (const scope of missing) put(scope, "notFound");
+    const isKept = (scope: string): boolean => authorizations.check(scope, "Send") === undefined;
+    expect(["existing", "created-later"].map(isKept)).toEqual([true, true]);
+    expect(missing.slice(-300).every(isKept)).toBe(true);
+    expect(missing.slice(0, 600).some(isKept)).toBe(false);
+  });
+
   it("ends with the token, and so do its links, unless there is a fresh one", () => {
     const [expiring, renewed] = [link(), link()];
     grant("q", ["Listen"], 60);
