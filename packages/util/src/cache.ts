@@ -91,9 +91,16 @@ export class Cache<Value> {
 
   /** `valueBytes`: the size of a value that can be large. */
   set(key: string, value: Value, valueBytes: number = 0): void {
-    if (this.#entries.size >= this.#maxEntries) this.clear();
-    this.#share.reserve(key.length + valueBytes);
+    if (valueBytes > 0 || !this.#entries.has(key)) {
+      if (this.#entries.size >= this.#maxEntries) this.clear();
+      this.#share.reserve(key.length + valueBytes);
+    }
     this.#entries.set(key, value);
+  }
+
+  /** The entry's bytes stay counted until the cache is emptied. */
+  delete(key: string): void {
+    this.#entries.delete(key);
   }
 
   clear(): void {

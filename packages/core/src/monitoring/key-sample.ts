@@ -1,4 +1,5 @@
 /** Samples the routing keys of one exchange between two health checks. A publish costs one lookup. */
+import { CacheShare } from "@amqp/util";
 import type { DescribedConnection, PublishedKey } from "../ports/reports.ts";
 import { toPublisher } from "./discards.ts";
 
@@ -9,6 +10,8 @@ type Entry = { -readonly [Field in "unroutable" | "isReturned" | "publisher"]: P
 
 export class KeySample {
   readonly #entries: Map<string, Entry> = new Map();
+  /** An emptied sample only delays a diagnosis until the next check. */
+  readonly #share: CacheShare = new CacheShare(() => this.#entries.clear());
 
   published(key: string, connection: DescribedConnection | undefined): void {
     if (this.#entries.size < MAX_KEYS && !this.#entries.has(key)) this.#add(key, connection);
@@ -25,12 +28,13 @@ export class KeySample {
   /** Returns the sample, and begins the next one. */
   take(exchange: string): readonly PublishedKey[] {
     const keys = [...this.#entries].map(([key, entry]) => ({ exchange, key, ...entry }));
-    this.#entries.clear();
+    this.#share.clear();
     return keys;
   }
 
   #add(key: string, connection: DescribedConnection | undefined): Entry {
     const entry = { unroutable: 0, isReturned: false, publisher: connection && toPublisher(connection) };
+    this.#share.reserve(key.length);
     this.#entries.set(key, entry);
     return entry;
   }

@@ -1,4 +1,5 @@
 /** NATS checks only the subjects on which a message is stored. This checks the others, such as the exchange of a copied message. */
+import { Cache } from "@amqp/util";
 import type { Permissions } from "../ports/jetstream.ts";
 import type { Wait } from "./waiting-publishes.ts";
 
@@ -6,9 +7,14 @@ import type { Wait } from "./waiting-publishes.ts";
 const MAX_AGE_MS = 2_000;
 const MAX_CACHED_FILTERS = 4_096;
 
+interface Answer {
+  readonly isPermitted: boolean;
+  readonly at: number;
+}
+
 export class PublishRights {
   readonly #permissions: Permissions;
-  readonly #answers: Map<string, Wait | { readonly isPermitted: boolean; readonly at: number }> = new Map();
+  readonly #answers: Cache<Wait | Answer> = new Cache(MAX_CACHED_FILTERS);
 
   constructor(permissions: Permissions) {
     this.#permissions = permissions;
@@ -27,7 +33,6 @@ export class PublishRights {
     const known = this.#answers.get(filter);
     if (known instanceof Promise) return known;
     if (known !== undefined && performance.now() - known.at < MAX_AGE_MS) return known.isPermitted;
-    if (this.#answers.size >= MAX_CACHED_FILTERS) this.#answers.clear();
     const asking = this.#permissions.publish(filter).then(
       (denied) => this.#answers.set(filter, { isPermitted: denied === undefined, at: performance.now() }),
       (error: unknown) => {

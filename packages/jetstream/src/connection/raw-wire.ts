@@ -12,6 +12,7 @@
  */
 import { Buffer } from "node:buffer";
 import { type ByteSink, NULL_SINK, Slab } from "@amqp/codec";
+import { Cache } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { WriteGuard } from "../util/write-guard.ts";
 import { type FrameHandler, OctetFrame } from "./frame.ts";
@@ -44,7 +45,7 @@ export class RawWire implements Wire, SplitterListener {
   readonly #writeGuard: WriteGuard = new WriteGuard(() => this.mayWrite(), LEASE_RECHECK_MS);
   readonly #handlers: Map<number, FrameHandler> = new Map<number, FrameHandler>();
   /** `HPUB <subject> <inbox>`, by subject. */
-  readonly #lines: Map<string, Buffer> = new Map<string, Buffer>();
+  readonly #lines: Cache<Buffer> = new Cache<Buffer>(MAX_CACHED_SUBJECTS);
   #linesInbox = "";
   #bytesSinceYield = 0;
   #parser: ClientParser;
@@ -223,7 +224,7 @@ export class RawWire implements Wire, SplitterListener {
   }
 
   #line(subject: string, inbox: string): Buffer {
-    if (inbox !== this.#linesInbox || this.#lines.size > MAX_CACHED_SUBJECTS) {
+    if (inbox !== this.#linesInbox) {
       this.#lines.clear();
       this.#linesInbox = inbox;
     }
@@ -231,7 +232,7 @@ export class RawWire implements Wire, SplitterListener {
     if (line === undefined) {
       requireSubject(subject);
       line = Buffer.from(`HPUB ${subject} ${inbox}`);
-      this.#lines.set(subject, line);
+      this.#lines.set(subject, line, line.length);
     }
     return line;
   }

@@ -20,7 +20,7 @@ import {
   type VirtualHost,
 } from "@amqp/core/ports";
 import { type CloseEvent, Engine, type ErrorInput, type Event, type Link, type SaslInitEvent } from "@amqp/engine10";
-import { atMostUntil, Deadline, nextTurn } from "@amqp/util";
+import { atMostUntil, Cache, Deadline, nextTurn } from "@amqp/util";
 import type { Credentials, LoginRefused } from "../auth/authenticator.ts";
 import { deletionOf } from "../server/audit.ts";
 import { ReadPauses } from "../server/flow-control.ts";
@@ -53,6 +53,8 @@ import { Transactions } from "./transactions/transactions.ts";
 
 const LOGIN_UNAVAILABLE = "the credentials cannot be checked now";
 
+/** Limits the binding arguments cached per connection. Few bindings have any. */
+const MAX_CACHED_BINDING_ARGUMENTS = 1_000;
 const NO_BYTES = new Uint8Array(0);
 /** How long a stopping gateway waits for JetStream to store a client's messages. */
 const SHUTDOWN_STORE_TIMEOUT_MS = 2_000;
@@ -73,7 +75,7 @@ export class Connection implements ProtocolConnection, LoginOwner, LinkConnectio
   readonly quota: Quota;
   readonly traffic: Traffic;
   readonly responses: Map<string, ResponseLink> = new Map<string, ResponseLink>();
-  readonly bindingArguments: Map<string, Value> = new Map<string, Value>();
+  readonly bindingArguments: Cache<Value> = new Cache<Value>(MAX_CACHED_BINDING_ARGUMENTS);
   readonly transactions: Transactions;
   readonly keptSubscriptions: KeptSubscriptions = new KeptSubscriptions();
   readonly input: HeldInput;

@@ -3,6 +3,7 @@
 import type { Value } from "@amqp/codec10";
 import type { Client, Credit, FullTarget, Refusal, Traffic, VirtualHost } from "@amqp/core/ports";
 import type { DetachEvent, IncomingDelivery, Link, OutcomeEvent } from "@amqp/engine10";
+import type { Cache } from "@amqp/util";
 import type { Quota } from "../server/quota.ts";
 import type { HeldInput } from "./held-input.ts";
 import type { KeptSubscriptions } from "./subscriptions/kept-subscriptions.ts";
@@ -35,7 +36,7 @@ export interface LinkConnection {
   /** Where responses to management requests go, by the name of their links. */
   readonly responses: Map<string, ResponseLink>;
   /** Arguments of bindings as this connection sent them, by their canonical form, which has lost the width of numbers. */
-  readonly bindingArguments: Map<string, Value>;
+  readonly bindingArguments: Cache<Value>;
   /** The socket's credit, which bounds every consumer. */
   readonly socketCredit: Credit;
   /** The client does not read its socket fast enough. */

@@ -206,9 +206,6 @@ async function deleteExchange(connection: LinkConnection, { names: [name = ""] }
 
 // --- bindings ---
 
-/** Limits the binding arguments cached per connection. Few bindings have any. */
-const MAX_CACHED_BINDING_ARGUMENTS = 1_000;
-
 type AnyBinding = BindingSpec | ExchangeBindingSpec;
 
 async function findBindings(
@@ -244,10 +241,8 @@ async function postBinding(connection: LinkConnection, { body }: Request): Promi
       ? (await quota.bind(client, [binding])).refusal
       : (quota.forBindings(1) ?? (await changeExchangeBinding(virtualHost, "bind", binding, connection.client.signal)));
   if (refusal !== undefined) return refusal;
-  if (binding.arguments !== "") {
-    if (bindingArguments.size >= MAX_CACHED_BINDING_ARGUMENTS) bindingArguments.clear();
-    bindingArguments.set(binding.arguments, fields.get("arguments") ?? null);
-  }
+  if (binding.arguments !== "")
+    bindingArguments.set(binding.arguments, fields.get("arguments") ?? null, binding.arguments.length);
   return NO_CONTENT;
 }
 
