@@ -58,7 +58,7 @@ import type { LeaseWatch } from "../replicas/lease-watch.ts";
 import type { ReplyTransport } from "../replicas/rpc.ts";
 import { hasSilentPeer } from "../replicas/silent-peers.ts";
 import { ORIGIN_RESERVE_BYTES, type Routing } from "../routing/routing.ts";
-import { commit, recordSubjects } from "../storage/transaction.ts";
+import { commit, recordsOf } from "../storage/transaction.ts";
 import { readWaiting } from "../streams/waiting.ts";
 import { Access } from "./access.ts";
 import { VirtualHostConnectionLimit } from "./connection-limit.ts";
@@ -506,7 +506,7 @@ export class LocalVirtualHost implements VirtualHost {
     const outcome = await this.#routing.commit(
       stored,
       (publications) => commit(place, publications, settlements),
-      () => recordSubjects(topology, settlements),
+      () => recordsOf(topology, settlements),
     );
     if (outcome !== "stored") return outcome;
     for (const message of messages) {

@@ -9,7 +9,7 @@
  */
 import type { Settings, Topology } from "@amqp/topology";
 import { toName, toSubject, toWord } from "@amqp/translator";
-import type { PublishSink } from "../ports/jetstream.ts";
+import type { Publication, PublishSink } from "../ports/jetstream.ts";
 import { outletRoot, outletsIn, outletTarget } from "../ports/outlets.ts";
 import type { Route } from "../ports/virtual-host.ts";
 import type { ExchangeGraph } from "./graph.ts";
@@ -101,11 +101,19 @@ export class OutletCopies {
     return this.#flushed().then(() => (usedIt ? publishers.delete(publisher) : publishers.add(publisher)));
   }
 
-  /** One copy for an outlet makes the gateway's login store the whole transaction, so NATS checks none of the client's rights. */
-  permitsTransaction(plans: readonly Plan[], recordSubjects: () => readonly string[]): boolean | Wait {
-    if (this.#rights === undefined || !plans.some(hasOutletCopies)) return true;
+  /**
+   * One write for an outlet or a priority level makes the gateway's login store the whole transaction, so NATS checks none of the
+   * client's rights.
+   */
+  permitsTransaction(plans: readonly Plan[], listRecords: () => readonly Publication[]): boolean | Wait {
+    if (this.#rights === undefined) return true;
+    const records = listRecords();
+    const clientRecords = records.filter(({ usesGatewayLogin }) => usesGatewayLogin !== true);
+    const needsGateway = (plan: Plan): boolean =>
+      hasOutletCopies(plan) || plan.subjects.some((subject) => this.#graph.isLevel(subject));
+    if (clientRecords.length === records.length && !plans.some(needsGateway)) return true;
     const unchecked = plans.flatMap((plan) => (hasOutletCopies(plan) ? [] : plan.subjects));
-    return this.#permitsAll([...unchecked, ...recordSubjects()]);
+    return this.#permitsAll([...unchecked, ...clientRecords.map(({ subject }) => subject)]);
   }
 
   /** Whether the client may publish to these subjects. The right to a priority level was checked as that to its queue. */

@@ -246,16 +246,16 @@ export class Routing {
     return await new Promise((resolve) => this.#delays.store(delayed, { published: (_, known) => resolve(known) }, 0));
   }
 
-  /** Routes the messages of a transaction, and calls `store` in the same tick. `recordSubjects` lists what `store` adds to them. */
+  /** Routes the messages of a transaction, and calls `store` in the same tick. `records` lists what `store` adds to them. */
   async commit(
     messages: readonly RoutedMessage[],
     store: (publications: readonly Publication[]) => Promise<CommitOutcome>,
-    recordSubjects: () => readonly string[] = () => NONE,
+    records: () => readonly Publication[] = () => NONE,
   ): Promise<CommitOutcome> {
     const arrival = ++this.#arrivals.count;
     await this.#backlog.routed();
     for (;;) {
-      const planned = this.#planAll(messages, arrival, recordSubjects);
+      const planned = this.#planAll(messages, arrival, records);
       if (typeof planned === "string") return planned;
       if (planned instanceof Promise) {
         await planned;
@@ -425,7 +425,7 @@ export class Routing {
   #planAll(
     messages: readonly RoutedMessage[],
     arrival: number,
-    recordSubjects: () => readonly string[],
+    records: () => readonly Publication[],
   ): readonly Publication[] | CommitOutcome | Wait {
     const publications: Publication[] = [];
     const loads = new Map<Admission, Load>();
@@ -450,7 +450,7 @@ export class Routing {
       plans.push(plan);
       this.bypasses.record(plan, route.routingKey);
     }
-    const isPermitted = this.#outlets.permitsTransaction(plans, recordSubjects);
+    const isPermitted = this.#outlets.permitsTransaction(plans, records);
     if (isPermitted !== true) return isPermitted === false ? "denied" : isPermitted;
     return admitAll(loads, arrival) ?? publications;
   }

@@ -23,11 +23,16 @@ const RECORD_TOKEN = "$txn";
 const MARKER_TOKEN = "keep";
 const NO_PROPERTIES = new Uint8Array(0);
 
-/** The subjects of a transaction's records that need the client's own right. */
-export function recordSubjects(topology: Topology, settlements: readonly Settlement[]): readonly string[] {
-  return settlements
-    .filter((each) => needsRecord(each) && topology.queue(each.delivery.queue)?.level === undefined)
-    .map((each) => recordSubject(topology.root, each));
+/** The records of a transaction's acknowledgements. A client may state a delivery's outcome more than once. */
+export function recordsOf(topology: Topology, settlements: readonly Settlement[]): readonly Publication[] {
+  const removed = settlements.filter(needsRecord);
+  const queues = new Map(removed.map((each) => [recordSubject(topology.root, each), each.delivery.queue]));
+  return [...queues].map(([subject, queue]) => toRecord(topology, subject, queue));
+}
+
+function toRecord(topology: Topology, subject: string, queue: string): Publication {
+  const usesGatewayLogin = topology.queue(queue)?.level !== undefined;
+  return { subject, properties: NO_PROPERTIES, body: [], first: true, usesGatewayLogin };
 }
 
 /** A discarded delivery gets no record: it may be dead-lettered first, and is redelivered if that is interrupted. */
@@ -53,19 +58,13 @@ export async function commit(
   const isHeld = (): boolean => holdsLease() && settlements.every(({ delivery }) => delivery.isPending);
   if (!isHeld()) return "lost";
   const removed = settlements.filter(needsRecord);
-  // A client may state a delivery's outcome more than once.
-  const queues = new Map(removed.map((each) => [recordSubject(root, each), each.delivery.queue]));
-  const toRecord = (subject: string, queue: string): Publication => {
-    const usesGatewayLogin = topology.queue(queue)?.level !== undefined;
-    return { subject, properties: NO_PROPERTIES, body: [], first: true, usesGatewayLogin };
-  };
-  const records = [...queues].map(([subject, queue]) => toRecord(subject, queue));
+  const records = recordsOf(topology, settlements);
   if (publications.length + records.length > MAX_TRANSACTION_MESSAGES) return "too-many";
   const contested = removed.find(({ delivery }) => delivery.redelivered)?.delivery.queue;
   if (contested !== undefined) {
     // Not in the batch, which may already have as many messages as the server allows.
     const subject = `${root}.${RECORD_TOKEN}.${contested}.${MARKER_TOKEN}.${randomUUID()}`;
-    const outcome = await jetstream.publishAll([toRecord(subject, contested)]);
+    const outcome = await jetstream.publishAll([toRecord(topology, subject, contested)]);
     if (outcome !== "stored") return outcome === "unknown" || outcome === "late" ? "refused" : outcome;
     if (!isHeld()) return "lost";
   }
