@@ -83,11 +83,12 @@ it("counts and purges a long backlog without reading it", async () => {
   expect(await channel.checkQueue("q")).toMatchObject({ messageCount: 1 });
 });
 
-it("a get from each of many interleaved backlogs reads only their heads", async () => {
+it.for([0, 1])("a get from each of many backlogs reads only their heads, after %i were seen empty", async (seen) => {
   const { channel, requests } = await start();
   const queues = Array.from({ length: 20 }, (_, index) => `q${index}`);
   const ids = Array.from({ length: 1_500 }, (_, index) => `${index}`);
   for (const queue of queues) await channel.assertQueue(queue);
+  for (const queue of queues.slice(0, seen)) await channel.checkQueue(queue);
   for (const id of ids) for (const queue of queues) channel.sendToQueue(queue, Buffer.from(id));
   await channel.waitForConfirms();
   for (const queue of queues)

@@ -416,7 +416,8 @@ export class Sorter {
 
   #distanceToEnd(position: number): number {
     const { firstSequence = 0, lastSequence = 0 } = this.facts.latest ?? {};
-    return Math.max(lastSequence, this.#end) - Math.max(position, firstSequence);
+    // The facts are old while no lane reads, so they may lack a whole backlog.
+    return Math.max(lastSequence, this.#end, this.#jetstream.confirmedUpTo ?? 0) - Math.max(position, firstSequence);
   }
 
   /** Whether a search for each of `feedCount` feeds costs less than one lane that reads up to the stream's end. */
