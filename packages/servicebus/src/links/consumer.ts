@@ -1,7 +1,6 @@
 // A link on which a client receives from a queue. It pulls as many messages as the client has credit for, locks each, and
-// applies the client's outcomes. In receive-and-delete mode a message is deleted before it is sent.
+// passes the client's outcomes to outcomes.ts. In receive-and-delete mode a message is deleted before it is sent.
 
-import { ACCEPTED, type DeliveryState, ErrorCondition, fields, type Outcome } from "@amqp/codec10";
 import { type Flow, flowOf, refuse } from "@amqp/core/ports";
 import {
   type DetachEvent,
@@ -10,18 +9,10 @@ import {
   type OutcomeEvent,
   type OutgoingDelivery,
   type Sender,
-  type StateInput,
 } from "@amqp/engine10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
-import {
-  inTransaction,
-  type NodeConnection,
-  type OutgoingLink,
-  type TransactionalState,
-  toError,
-} from "@amqp/protocols/shared";
+import { type NodeConnection, type OutgoingLink, toError } from "@amqp/protocols/shared";
 import { atMost } from "@amqp/util";
-import { QuotaError } from "../nats/quota.ts";
 import type { HeldMessage, Taken } from "../queue/held-message.ts";
 import { LOCK_LOST, LOCK_LOST_TEXT, SESSION_LOST } from "../queue/locks.ts";
 import type { Queue } from "../queue/queue.ts";
@@ -30,7 +21,8 @@ import type { SelectingPull } from "../queue/selecting-pull.ts";
 import type { Session, SessionEnd } from "../queue/sessions.ts";
 import { hasDefaultOutcome } from "./jms.ts";
 import { type LockJobs, SESSION_QUIET_MS } from "./jobs.ts";
-import { isDotNetSdk, isGoSdk, isJavaSdk } from "./properties.ts";
+import { Outcomes } from "./outcomes.ts";
+import { isDotNetSdk, isGoSdk } from "./properties.ts";
 import type { EntityTransactions } from "./transactions.ts";
 
 /** Bounds the messages in transit, whatever the link's credit. */
@@ -42,10 +34,6 @@ const DETACH_TIMEOUT_MS = 2_000;
 const IDLE_POLL_MS = 50;
 
 const STOPPING = errorOf("amqp:link:detach-forced", "the gateway is stopping: settle the messages through another one");
-const NO_DEAD_LETTERS = errorOf(
-  "amqp:not-allowed",
-  "a dead letter cannot be dead-lettered again: complete the message, or abandon it",
-);
 
 export class Consumer implements OutgoingLink, DeliverySink {
   /** Counts the pulled messages. */
@@ -59,7 +47,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
   readonly #queue: Queue;
   readonly #connection: NodeConnection;
   readonly #flow: Flow;
-  readonly #transactions: EntityTransactions;
+  readonly #outcomes: Outcomes;
   readonly #jobs: LockJobs;
   #pull: EndingPull | SelectingPull | undefined;
   readonly #selecting: SelectingPull | undefined;
@@ -89,8 +77,6 @@ export class Consumer implements OutgoingLink, DeliverySink {
   #isDetached: boolean = false;
   /** The gateway is stopping, so the client only settles the messages that it has. */
   #isStopping: boolean = false;
-  /** The client's outcomes that are not answered yet. */
-  #settling = 0;
   /** In receive-and-delete mode: when the latest message was taken, by the monotonic clock. */
   #deliveredAt: number | undefined;
   #idlePoll: NodeJS.Timeout | undefined;
@@ -115,11 +101,11 @@ export class Consumer implements OutgoingLink, DeliverySink {
     link.answersDetach = true;
     link.awaitsOutcomes = session === undefined && !link.presettled && !hasDefaultOutcome(link);
     this.#jobs = jobs;
-    this.#transactions = transactions;
     this.#queue = queue;
     this.#connection = connection;
     this.#flow = flowOf(connection.traffic, link.session);
     this.#session = session;
+    this.#outcomes = new Outcomes({ link, queue, transactions, connection, session, flow: this.#flow });
     this.#selecting = select?.(this);
     // A selector leaves messages waiting, which is no stall.
     this.#unwatch = select === undefined ? queue.watch(this) : () => undefined;
@@ -133,7 +119,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
    */
   #loseSession({ id }: Session): void {
     const text = `the lock on the session '${id}' has expired: accept it again`;
-    this.#sessionLost = this.#recorded(errorOf(SESSION_LOST, text), 410);
+    this.#sessionLost = this.#outcomes.recorded(errorOf(SESSION_LOST, text), 410);
     this.#ended ??= this.#end("host", []);
     // Other SDKs may wait for a message without end while they hold one.
     const mayWait = (): boolean =>
@@ -202,7 +188,7 @@ export class Consumer implements OutgoingLink, DeliverySink {
 
   /** Whether a stop waits for this link. Its locks count among the connection's {@link LockJobs}. */
   get hasJobs(): boolean {
-    if (this.#settling > 0) return true;
+    if (this.#outcomes.unanswered > 0) return true;
     return !this.#isDetached && (this.#session !== undefined || this.#hasRecentDelivery);
   }
 
@@ -292,24 +278,14 @@ export class Consumer implements OutgoingLink, DeliverySink {
   }
 
   outcome({ deliveries, state, settled }: OutcomeEvent): void {
-    if (state.type === "transactional-state") this.#settleInTransaction(deliveries, state, settled);
+    if (state.type === "transactional-state") this.#outcomes.settleInTransaction(deliveries, state, settled);
     else
       for (const delivery of deliveries) {
-        const settling = this.#settle(delivery, this.#withoutDeferral(state), settled);
+        const settling = this.#outcomes.settle(delivery, state, settled);
         if (this.#isStopping) this.#connection.finish(settling);
       }
     // A settled outcome gets no answer that could report the loss.
     if (settled) this.#reportLostSession();
-  }
-
-  /**
-   * A JMS client says undeliverable-here for a message that has expired or was redelivered too often, and could never receive
-   * it again if it were deferred. Abandoned, it expires or is dead-lettered. A dead letter would return without end.
-   */
-  #withoutDeferral(state: DeliveryState): DeliveryState {
-    const isAbandoned =
-      state.type === "modified" && hasDefaultOutcome(this.#link) && this.#queue.deadLetters !== undefined;
-    return isAbandoned ? { ...state, undeliverableHere: false } : state;
   }
 
   /** The messages that Microsoft's SDKs hold stay locked until they expire: they can still be settled through $management. */
@@ -420,7 +396,10 @@ export class Consumer implements OutgoingLink, DeliverySink {
           // The message stays in the queue, for the next receiver.
           this.#link.cancelReservation();
           this.#link.detach(
-            this.#recorded(errorOf(this.#session === undefined ? LOCK_LOST : SESSION_LOST, LOCK_LOST_TEXT), 410),
+            this.#outcomes.recorded(
+              errorOf(this.#session === undefined ? LOCK_LOST : SESSION_LOST, LOCK_LOST_TEXT),
+              410,
+            ),
           );
           return;
         }
@@ -496,126 +475,4 @@ export class Consumer implements OutgoingLink, DeliverySink {
     });
     return this.#stopped;
   }
-
-  async #settle(delivery: OutgoingDelivery, state: DeliveryState, settled: boolean): Promise<void> {
-    const held = delivery.context as HeldMessage;
-    let answer: StateInput | undefined;
-    this.#settling++;
-    try {
-      answer = await this.#apply(held, state);
-    } catch (error) {
-      if (error instanceof QuotaError) return this.#refuseInFullStorage(delivery, state, error, { settled });
-      answer = { type: "rejected", error: toError(this.#connection.broke(error)) };
-    } finally {
-      this.#settling--;
-    }
-    if (answer !== undefined && !settled) delivery.settle(answer);
-  }
-
-  /**
-   * Leaves the delivery unsettled and locked for .NET's SDK, which can then settle it in another way. The other SDKs cannot: they wait for
-   * a settled answer, or take any answer for one. Their message is abandoned instead.
-   */
-  #refuseInFullStorage(
-    delivery: OutgoingDelivery,
-    { type }: DeliveryState,
-    { message }: QuotaError,
-    { settled }: { settled: boolean },
-  ): void {
-    const error = this.#recorded(errorOf(ErrorCondition.RESOURCE_LIMIT_EXCEEDED, message), 403);
-    const peer = this.#connection.peer();
-    if (!settled && isDotNetSdk(peer)) {
-      delivery.update({ type: "rejected", error });
-      return;
-    }
-    this.#connection.finish((delivery.context as HeldMessage).settle());
-    // The SDK for Java takes an answer of its own outcome's type for a success, and prints any other in its exception.
-    const abandoned = {
-      type: "modified",
-      deliveryFailed: true,
-      messageAnnotations: fields({ [error.condition]: message }),
-    } as const;
-    delivery.settle(type === "rejected" && isJavaSdk(peer) ? abandoned : { type: "rejected", error });
-  }
-
-  #settleInTransaction(deliveries: readonly OutgoingDelivery[], state: TransactionalState, settled: boolean): void {
-    const outcome = state.outcome ?? ACCEPTED;
-    for (const delivery of deliveries) {
-      const delivered = delivery.context as HeldMessage;
-      // This gateway may have adopted the lock anew.
-      const held = this.#queue.find(delivered.token) ?? delivered;
-      if (!this.#queue.settlement.isLocked(held)) {
-        this.#connection.failTransaction(state.txnId, LOCK_LOST_TEXT);
-        // Not as a transactional state, which the SDK for Java takes for a success whatever its outcome.
-        if (!settled) delivery.settle(this.#lockLost);
-        continue;
-      }
-      const refused = this.#transactions.refusalOf(state, held);
-      if (refused !== undefined) {
-        this.#connection.failTransaction(state.txnId, refused.description);
-        if (settled) void held.settle();
-        else delivery.settle({ type: "rejected", error: this.#recorded(refused, 400) });
-        continue;
-      }
-      // That SDK takes a bare outcome for a refusal.
-      const onEnd = (end: StateInput): void => delivery.settle(inTransaction(state, answerTo(end as Outcome)));
-      const error =
-        this.#refuses(outcome) ?? this.#transactions.end(held, state, "complete", settled ? undefined : onEnd);
-      if (error !== undefined) {
-        this.#connection.failTransaction(state.txnId, error.description ?? error.condition);
-        this.#link.detach(error);
-        return;
-      }
-      // Clients wait for this disposition before they discharge. It is unsettled, so that they can settle again after a rollback.
-      if (!settled) delivery.update({ type: "transactional-state", txnId: state.txnId, outcome: answerTo(outcome) });
-    }
-  }
-
-  /** Applies an outcome and resolves to the reply; undefined for a state that is not an outcome. */
-  async #apply(held: HeldMessage, state: DeliveryState): Promise<StateInput | undefined> {
-    if (!isOutcome(state)) return undefined;
-    const error = this.#refuses(state);
-    if (error !== undefined) return { type: "rejected", error };
-    const { settlement } = this.#queue;
-    if (!(await settlement.during(settlement.settle(held, state)))) return this.#lockLost;
-    if (state.type === "accepted") {
-      this.#connection.traffic.acknowledged++;
-      this.#flow.acknowledged.add();
-    }
-    return answerTo(state);
-  }
-
-  get #lockLost(): StateInput {
-    return {
-      type: "rejected",
-      error: this.#recorded(errorOf(this.#session?.isLocked === false ? SESSION_LOST : LOCK_LOST, LOCK_LOST_TEXT), 410),
-    };
-  }
-
-  /** Adds an error to the recent refusals. `code` is the status that a management request would get. */
-  #recorded(error: ErrorInput, code: number): ErrorInput {
-    this.#connection.recordError({
-      name: error.condition,
-      code,
-      text: `${this.#queue.name}: ${error.description}`,
-      object: { kind: "entity", name: this.#queue.name },
-    });
-    return error;
-  }
-
-  #refuses({ type }: Outcome): ErrorInput | undefined {
-    return type === "rejected" && this.#queue.deadLetters === undefined
-      ? this.#recorded(NO_DEAD_LETTERS, 400)
-      : undefined;
-  }
-}
-
-function isOutcome(state: DeliveryState): state is Outcome {
-  return ["accepted", "released", "modified", "rejected"].includes(state.type);
-}
-
-/** The confirmation of an outcome. It omits the error, which clients would treat as a failure. */
-function answerTo(outcome: Outcome): Outcome {
-  if (outcome.type === "rejected") return { ...outcome, error: undefined };
-  return outcome.type === "modified" ? { ...outcome, messageAnnotations: undefined } : outcome;
 }

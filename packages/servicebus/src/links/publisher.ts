@@ -26,7 +26,7 @@ import type { EntityTransactions } from "./transactions.ts";
 const NOT_STORED: NotStored = {
   full: errorOf(
     ErrorCondition.RESOURCE_LIMIT_EXCEEDED,
-    "the entity has reached MaxSizeInMegabytes, or the stream is full; receive messages, or raise the limit",
+    "the entity has reached MaxSizeInMegabytes, or the stream is full; receive messages, or raise that limit or AMQP_STREAM_MAX_BYTES",
   ),
   denied: errorOf(ErrorCondition.UNAUTHORIZED_ACCESS, "NATS does not permit the gateway to publish there"),
   refused: errorOf(ErrorCondition.INTERNAL_ERROR, "JetStream refused the message; the gateway's log says why"),

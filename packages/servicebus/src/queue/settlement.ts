@@ -2,27 +2,25 @@
 // A message leaves its queue by deletion from the stream. Any copy is stored first, atomically with a record of the move, so a
 // replica that is killed in between neither loses nor duplicates the message.
 
-import { type Entries, fields, type Message, type Outcome } from "@amqp/codec10";
+import type { Message, Outcome } from "@amqp/codec10";
 import type { DiscardReason, ReturnCause } from "@amqp/core/ports";
 import { type Delivery, parseAckSubject } from "@amqp/jetstream/internal";
 import { atMost, Limiter, OBJECT_COST, Slices, sleep, within } from "@amqp/util";
-import type { QueueOptions } from "../descriptions/description.ts";
-import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
 import { unconfirmedRenewal } from "../nats/holders.ts";
 import { QuotaError } from "../nats/quota.ts";
 import { latestRemoval } from "../nats/removal-notice.ts";
 import type { Store } from "../nats/store.ts";
 import type { WriteKind } from "../nats/write-kinds.ts";
-import { type DeadLetterReason, hasDetails, reasonOf, shortened } from "./dead-letter-reason.ts";
+import { type DeadLetterReason, hasDetails } from "./dead-letter-reason.ts";
 import type { HeldMessage, Settler, Step } from "./held-message.ts";
 import { LEASE_MARGIN_MS, type Leases } from "./leases.ts";
 import { isSettledSince, type LockLeases } from "./lock-leases.ts";
 import type { Locks } from "./locks.ts";
 import type { OrphanedLocks } from "./orphaned-locks.ts";
-import type { MessageRecord, Records } from "./records.ts";
+import type { MessageRecord } from "./records.ts";
 import type { Removals } from "./removals.ts";
 import type { SessionReader } from "./session-reader.ts";
-import { routed, type Target } from "./target.ts";
+import { type PlannedQueue, SettlementPlans } from "./settlement-plans.ts";
 import type { Use } from "./use.ts";
 
 /** JetStream's ack wait exceeds the lock duration by this margin, so that the lock expires in the gateway first. */
@@ -55,17 +53,11 @@ export function writeKindOf(outcome: Outcome): WriteKind {
 }
 
 /** The members of `Queue` that settlement uses. */
-interface SettledQueue {
-  readonly name: string;
-  readonly active: string;
-  readonly options: QueueOptions;
-  readonly deadLetters: Target | undefined;
-  readonly records: Records;
+interface SettledQueue extends PlannedQueue {
   readonly orphans: OrphanedLocks;
   readonly leases: Leases;
   readonly lockLeases: LockLeases;
   readonly use: Use;
-  readonly isSession: boolean;
   readonly reader: SessionReader | undefined;
   readonly lockedUntil: number;
   readonly run: number;
@@ -84,6 +76,7 @@ export class Settlement implements Settler {
   readonly #store: Store;
   readonly #locks: Locks<HeldMessage>;
   readonly #removals: Removals;
+  readonly #plans: SettlementPlans;
   readonly #outcomes: Limiter = new Limiter(MAX_CONCURRENT_OUTCOMES);
   readonly #slices: Slices = new Slices();
   #abandoned: Promise<void> = Promise.resolve();
@@ -100,6 +93,11 @@ export class Settlement implements Settler {
     this.#locks = locks;
     this.#holders = holders;
     this.#removals = removals;
+    this.#plans = new SettlementPlans(queue, store, {
+      remove: (held) => this.remove(held.sequence, held),
+      release: (held) => this.#release(held),
+      defer: (held) => this.#defer(held),
+    });
   }
 
   /** Records a settlement or request of a session's client, which keeps the session busy until it has ended. */
@@ -333,7 +331,7 @@ export class Settlement implements Settler {
   ): Promise<Step | undefined> {
     const intent = await this.#writeIntent(held, before, kind);
     if (intent === undefined) return undefined;
-    const [step, isRemoved] = await Promise.all([this.#plan(held, outcome, intent), this.#isRemoved(held)]);
+    const [step, isRemoved] = await Promise.all([this.#plans.plan(held, outcome, intent), this.#isRemoved(held)]);
     if (!isRemoved) return step;
     await this.remove(held.sequence, held);
     return undefined;
@@ -377,23 +375,6 @@ export class Settlement implements Settler {
     if (held.run !== this.#queue.run) return undefined;
     const terms = { kind, before: this.exclusiveUntil(held) };
     return await this.#queue.records.writeIntent(held.sequence, held.deliveryCount, before, terms);
-  }
-
-  async #plan(held: HeldMessage, outcome: Outcome, before: MessageRecord | undefined): Promise<Step> {
-    const { sequence, deliveryCount } = held;
-    const finish = (): Promise<boolean> => this.remove(sequence, held);
-    switch (outcome.type) {
-      case "accepted":
-        return { messages: [this.#queue.records.toMoved(sequence, before)], finish };
-      case "rejected":
-        return await this.#planDeadLetter(held, deliveryCount, "rejected", reasonOf(outcome), before);
-      case "modified": {
-        const { undeliverableHere = false, messageAnnotations = [] } = outcome;
-        return await this.#prepareFailure(held, undeliverableHere, messageAnnotations, before);
-      }
-      default:
-        return { messages: [], finish: async () => this.#release(held) };
-    }
   }
 
   /** Resolves to the lock's new expiry; undefined if the lock was lost. */
@@ -501,11 +482,11 @@ export class Settlement implements Settler {
       return false;
     }
     // A record without a copy duplicates nothing if it is stored late.
-    const isCopied = outcome.type === "rejected" || (outcome.type === "modified" && this.#isLastDelivery(held));
+    const isCopied = outcome.type === "rejected" || (outcome.type === "modified" && this.#plans.isLastDelivery(held));
     const kind = writeKindOf(outcome);
     const step = await (isCopied
       ? this.#planWithIntent(held, outcome, before, kind)
-      : this.#plan(held, outcome, before));
+      : this.#plans.plan(held, outcome, before));
     if (step === undefined || held.run !== this.#queue.run) return false;
     if (isCopied || step.messages.length === 0) return await this.#apply(held, step, kind, after);
     // After the write, which would otherwise leave a record behind, and before the next holder can complete the message.
@@ -517,49 +498,12 @@ export class Settlement implements Settler {
     return (await this.#apply(held, { ...step, finish: check }, kind)) && !isRemoved;
   }
 
-  #isLastDelivery({ deliveryCount }: HeldMessage): boolean {
-    return this.#queue.deadLetters !== undefined && deliveryCount + 1 >= this.#queue.options.maxDeliveryCount;
-  }
-
   /** Counts a failed delivery for which the client sent no outcome. */
   async fail(held: HeldMessage, cause: ReturnCause): Promise<void> {
     this.#queue.use.countReturn(cause);
     // Locks expire no faster than they were taken, and cannot wait for a turn: JetStream redelivers their messages soon.
     if (cause === "lock_expired") await this.#track(held, FAILED, this.#applyOrKeep(held, FAILED));
     else await this.#applyOutcome(held, FAILED);
-  }
-
-  /** Raises the delivery count, or dead-letters the message after its last allowed delivery. */
-  async #prepareFailure(
-    held: HeldMessage,
-    isDeferred: boolean,
-    changed: Entries,
-    before: MessageRecord | undefined,
-  ): Promise<Step> {
-    const { ackSubject, sequence } = held;
-    // As in Azure, abandoning a dead letter does not count.
-    const deliveries = held.deliveryCount + (isDeferred || this.#queue.deadLetters !== undefined ? 1 : 0);
-    if (!isDeferred && this.#isLastDelivery(held))
-      return await this.#planDeadLetter(
-        held,
-        deliveries,
-        "delivery_limit",
-        { ...this.#maxDeliveriesReason, changed },
-        before,
-      );
-    // An abandoned deferred message stays deferred. So does a session's whose deferral was stored late: see deferrals.ts.
-    const staysDeferred =
-      isDeferred || ackSubject === undefined || (this.#queue.isSession && before?.state === "deferred");
-    const state = staysDeferred ? "deferred" : "active";
-    const attempts = parseAckSubject(ackSubject)?.attempts ?? 0;
-    const record = { state, changed: mergeProperties(before?.changed ?? [], changed), deliveries, attempts } as const;
-    return {
-      messages: [this.#queue.records.toMessage(sequence, record, before)],
-      finish: async () => {
-        if (staysDeferred) await this.#defer(held);
-        else this.#release(held);
-      },
-    };
   }
 
   #release(held: HeldMessage): void {
@@ -576,14 +520,9 @@ export class Settlement implements Settler {
     else if (!this.#queue.isSession) this.#store.consumers.terminate(ackSubject, this.exclusiveUntil(held));
   }
 
-  get #maxDeliveriesReason(): DeadLetterReason {
-    const description = `Message could not be consumed after ${this.#queue.options.maxDeliveryCount} delivery attempts.`;
-    return { reason: "MaxDeliveryCountExceeded", description };
-  }
-
   /** Dead-letters a message that has reached MaxDeliveryCount. */
   deadLetterExhausted(held: HeldMessage, record: MessageRecord | undefined): Promise<void> {
-    return this.#deadLetter(held, "delivery_limit", this.#maxDeliveriesReason, record);
+    return this.#deadLetter(held, "delivery_limit", this.#plans.maxDeliveriesReason, record);
   }
 
   /** Deletes or dead-letters a message whose time to live has passed. */
@@ -604,42 +543,7 @@ export class Settlement implements Settler {
     const kind = reason === "expired" ? "move" : "failure";
     const intent = await this.#writeIntent(held, record, kind);
     if (intent === undefined) return;
-    await this.#apply(held, await this.#planDeadLetter(held, held.deliveryCount, reason, why, intent), kind);
-  }
-
-  /** The step stores the dead-letter copies and the `moved` record, or nothing if the message no longer exists. */
-  async #planDeadLetter(
-    held: HeldMessage,
-    deliveries: number,
-    reason: DiscardReason,
-    why: DeadLetterReason,
-    before: MessageRecord | undefined,
-  ): Promise<Step> {
-    const { sequence } = held;
-    const { deadLetters } = this.#queue;
-    if (deadLetters === undefined) throw new Error("a dead letter cannot be dead-lettered again");
-    await this.#store.catchUp();
-    const stored = await this.#store.getOrProveGone(sequence);
-    if (stored === undefined) return { messages: [], finish: () => this.remove(sequence, held) };
-    const { reason: DeadLetterReason, description: DeadLetterErrorDescription, changed = [] } = why;
-    const properties = mergeProperties(
-      mergeProperties(before?.changed ?? [], changed),
-      fields({ DeadLetterReason, DeadLetterErrorDescription }),
-    );
-    const message = readMessage(stored.payload);
-    const whole = toDeadLetter(message, this.#queue.name, deliveries, properties, stored.time);
-    const isTooLarge = whole.octets.length > this.#store.largest;
-    // If the properties that clients added do not fit, drop them and keep the message.
-    const letter = isTooLarge
-      ? toDeadLetter(message, this.#queue.name, deliveries, shortened(why), stored.time)
-      : whole;
-    const copies = routed((route) => deadLetters.copies(letter, route));
-    const finish = (): Promise<boolean> => {
-      const outcome = copies.length > 0 ? "dead_lettered" : "dead_letter_unroutable";
-      this.#store.discarded(this.#queue.active, { reason, outcome, message });
-      return this.remove(sequence, held);
-    };
-    return { messages: [...copies, this.#queue.records.toMoved(sequence, before, { stored })], finish };
+    await this.#apply(held, await this.#plans.planDeadLetter(held, held.deliveryCount, reason, why, intent), kind);
   }
 
   /** Deletes a message, then its record and its lease. False if somebody else has deleted the message. */
