@@ -7,6 +7,10 @@ import { atMost } from "./wait.ts";
 
 /** An item is a message, which takes some microseconds. A larger slice lengthens the pause of other clients, and saves few turns. */
 const SLICE_ITEMS = 4_096;
+/** A later slice also ends after this long, because each item takes many times longer while V8 marks a large heap. */
+const SLICE_MS = 5;
+/** The clock is read once for so many items. */
+const CLOCK_ITEMS = 64;
 /** A hold delays the work of all users, so a silent receiver must not prolong it. */
 const MAX_HOLD_MS = 250;
 
@@ -18,6 +22,8 @@ export class Slices {
   readonly #waiting: Fifo<() => void> = new Fifo();
   #spent = 0;
   #handedOn = 0;
+  /** Set during a later slice. */
+  #endsAt: number | undefined;
   #isScheduled: boolean = false;
   /** A hold ends only with a slice, so that a series of holds cannot starve the work. */
   #hold: "none" | "waiting" | "ending" = "none";
@@ -27,6 +33,8 @@ export class Slices {
     this.#schedule();
     if (this.#spent >= SLICE_ITEMS) return false;
     this.#spent += cost;
+    if (this.#endsAt !== undefined && this.#spent % CLOCK_ITEMS < cost && performance.now() > this.#endsAt)
+      this.#spent = SLICE_ITEMS;
     return true;
   }
 
@@ -93,6 +101,7 @@ export class Slices {
 
   readonly #turn = (): void => {
     this.#spent = 0;
+    this.#endsAt = performance.now() + SLICE_MS;
     if (this.#hold === "ending") this.#hold = "none";
     const due = this.#hold === "waiting" ? 0 : this.#waiting.length;
     try {
@@ -100,6 +109,7 @@ export class Slices {
     } finally {
       // New work gets a budget of its own, so that it does not wait behind long work.
       this.#spent = 0;
+      this.#endsAt = undefined;
       this.#isScheduled = false;
       if (this.#waiting.length > 0 && this.#hold !== "waiting") this.#schedule();
     }

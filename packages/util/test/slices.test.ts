@@ -21,6 +21,22 @@ it("runs short work at once, also beside long work, whose jobs share one slice a
   expect((await jobs).map(String)).toEqual([`${LONG}`, `${LONG}`]);
 });
 
+it("ends a later slice early if its items are slow, and keeps their order", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const slices = new Slices();
+  const visited: number[] = [];
+  const job = slices.forEach(LONG.slice(0, 6_000), (item) => {
+    visited.push(item);
+    vi.advanceTimersByTime(1);
+  });
+  expect(visited.length).toBe(4_096);
+  await nextTurn();
+  expect(visited.length).toBe(4_096 + 64);
+  await job;
+  expect(visited).toEqual(LONG.slice(0, 6_000));
+});
+
 it("rejects the job that throws in a later slice, and completes the others", async () => {
   const slices = new Slices();
   const failing = slices.forEach(LONG, (item) => {
