@@ -6,7 +6,7 @@
  * a publish awaits its answer, so each pause ends.
  */
 
-const MIN_BYTES: number = 256 * 1024;
+const MIN_BYTES: number = 64 * 1024;
 const FIRST_BYTES: number = 512 * 1024;
 /** A pause ends below this part of the limit. */
 const RESUME_RATIO = 0.75;
