@@ -21,6 +21,10 @@ it("--help shows a dozen settings, and --help-all every one in its group", () =>
   expect(all).toContain("Limit settings:\n  --max-connections");
 });
 
+it("--help says why the port's variable is not AMQP_PORT", () => {
+  expect(run("--help").replaceAll(/\s+/g, " ")).toContain("AMQP_PORT, which clients and Kubernetes set");
+});
+
 it("the schema accepts the defaults and the manual's file, and refuses mistakes", () => {
   const fits = new Ajv({ allowUnionTypes: true }).compile(JSON.parse(run("config", "--schema")));
   const [, manual = "missing"] =

@@ -138,6 +138,11 @@ it.each<[ReturnCause, string, RegExp]>([
   ).toMatch(remedy);
 });
 
+it("a remedy's command does not take a queue's name for an option", () => {
+  const remedy = loopRemedy({ queue: "-orders", vhost: "shop" }, "closed", { isQuorum: true, keepsDeadLetters: true });
+  expect(remedy).toContain("queue peek --looping --vhost shop -- -orders`");
+});
+
 it.each([
   ["3.13.7", ["limited"]],
   ["4.2.5", ["limited", "default"]],
