@@ -11,6 +11,7 @@ import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { hasProfile } from "../../harness/reference.ts";
 import { connectTo, openReceiver, openSender, refusedOpen } from "../../harness/rhea/links.ts";
+import { openManagement } from "../../harness/rhea/management-links.ts";
 
 let gateway: BootedGateway;
 
@@ -46,6 +47,19 @@ it("a connection has so many queues and links to receive", async () => {
   await openReceiver(connection, { source: address, name: "second" });
   await expect(openReceiver(connection, { source: address, name: "third" })).rejects.toMatchObject(limit);
   expect(connection.is_open()).toBe(true);
+});
+
+it("each way to declare an exchange meets the limit of its virtual host", async () => {
+  const { port } = await bootGateway({ env: { AMQP_MAX_NAMESPACE_EXCHANGES: "1", AMQP_AUTO_CREATE: "1" } });
+  const connection = await connectTo(port);
+  const topic = (address: string) => ({ target: { address, capabilities: ["topic"] } });
+  await openSender(connection, topic("first"));
+  const limit = { condition: "amqp:resource-limit-exceeded", description: expect.stringContaining("1 exchanges") };
+  await expect(openSender(connection, topic("second"))).rejects.toMatchObject(limit);
+  const temporary = { source: { dynamic: true, capabilities: ["temporary-topic"] } };
+  await expect(openReceiver(connection, temporary)).rejects.toMatchObject(limit);
+  const request = await openManagement(connection);
+  expect(await request("PUT", "/exchanges/third", { type: "topic" })).toMatchObject({ body: limit.description });
 });
 
 it("tells operators why a link was ended", async () => {
