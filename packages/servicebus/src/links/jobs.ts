@@ -10,6 +10,17 @@ const MIN_PRUNED_LOCKS = 256;
 export class LockJobs {
   readonly #locks: Set<HeldMessage> = new Set();
   #pruneAtSize: number = MIN_PRUNED_LOCKS;
+  #requests = 0;
+
+  /** Counts a request that is taking locks as a job. */
+  async during<T>(locking: Promise<T>): Promise<T> {
+    this.#requests++;
+    try {
+      return await locking;
+    } finally {
+      this.#requests--;
+    }
+  }
 
   add(held: HeldMessage): void {
     held.hasMoved = false;
@@ -20,6 +31,6 @@ export class LockJobs {
 
   get areFinished(): boolean {
     for (const held of this.#locks) if (held.isJob) return false;
-    return true;
+    return this.#requests === 0;
   }
 }

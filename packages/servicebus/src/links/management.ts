@@ -96,7 +96,8 @@ function sessionsOf({ body }: Request, { node, connection }: ManagementOptions):
 
 async function runOrFail(request: Request, options: ManagementOptions): Promise<Answer> {
   try {
-    return await run(request, options);
+    const running = run(request, options);
+    return await (OPERATIONS[request.operation] === receiveBySequenceNumber ? options.jobs.during(running) : running);
   } catch (error) {
     if (options.connection.signal?.aborted === true)
       return { status: 503, description: "the connection has ended", condition: ErrorCondition.INTERNAL_ERROR };

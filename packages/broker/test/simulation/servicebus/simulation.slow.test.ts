@@ -27,6 +27,7 @@ it.for([
   ["100215", "a token that a restart of NATS has voided is not adopted beside a gateway that is still reconnecting"],
   ["100220", "a transaction settles a lock that its gateway has adopted anew"],
   ["300174", "a token from before the last gateway's stop does not take the next holder's lock after a crash"],
+  ["500091", "a stop waits for a deferred message that is being received"],
 ])("seed %s: %s", TIMEOUT, async ([seed = ""]) => {
   expect(await simulate(seed, "1", "--servicebus")).toBe("0 of 1 runs failed\n");
 });
