@@ -136,6 +136,30 @@ it.for([[["root"]], [["root", "root"]], [["root", "renamed"]]])(
   },
 );
 
+const INTERLUDES: Readonly<Record<string, readonly (readonly User[])[]>> = {
+  "AMQP_USER, twice": [[administrator("root", "two")], [administrator("root", "two")]],
+  "another name": [[defaultUser("ap", "one")]],
+  "AMQP_USER and another name": [[administrator("root", "two")], [defaultUser("ap", "two")]],
+  "AMQP_USER and no user": [[administrator("root", "two")], []],
+};
+
+it.for(Object.keys(INTERLUDES).flatMap((each) => ["an edit", "a setting"].map((by) => [by, each] as const)))(
+  "a default user that %s has restricted stays so after starts with %s",
+  async ([by, interlude]) => {
+    const store = emptyStore();
+    await store.configure([defaultUser("app", "one", by === "a setting")], vi.fn());
+    if (by === "an edit")
+      for (const edit of [EDITS.untag, EDITS.restrict]) await store.change("app", (user) => user && edit?.(user));
+    for (const wanted of [...(INTERLUDES[interlude] ?? []), [defaultUser("app", "one")]]) {
+      await store.configure(wanted, vi.fn());
+      const logins = await loginsOf(store);
+      expect(logins.map((login) => login.split(":")[0])).toEqual(wanted.map((user) => user.name));
+      expect((await store.list()).filter((user) => !user.isConfigured).flatMap(rightsOf)).toEqual([]);
+    }
+    expect(await store.list()).toMatchObject([{ name: "app" }]);
+  },
+);
+
 it("an edit keeps the granted virtual hosts, but not one that was deleted", async () => {
   const store = emptyStore();
   await store.configure([defaultUser("app", "one")], vi.fn());

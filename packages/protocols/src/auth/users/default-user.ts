@@ -37,6 +37,17 @@ export function succeeds(wanted: User, stored: User): boolean {
   return hasChosenPassword(wanted) && (wanted.name !== GUEST || !hasChosenPassword(stored));
 }
 
+/** Whether this is a default user with restrictions, which must outlast its name and its password. That of `guest` protects nothing. */
+export function isRestrictedDefault(user: User): boolean {
+  const isRestricted = user.permissions !== "all" || !user.tags.includes(ADMINISTRATOR);
+  return isDefaultUser(user) && isRestricted && !matchesPassword(user.passwordHash, GUEST);
+}
+
+/** The default user of the settings, with the restrictions of the one that it replaces. */
+export function asSuccessor(former: User, wanted: User): User {
+  return withDefaultSettings({ ...former, name: wanted.name }, wanted);
+}
+
 function followedParts({ isDefault, followsSettings }: User): NonNullable<User["followsSettings"]> {
   return followsSettings ?? (isDefault ? ALL_PARTS : []);
 }

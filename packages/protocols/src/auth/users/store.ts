@@ -7,9 +7,11 @@ import type { LocalVirtualHost } from "@amqp/core";
 import type { Bucket, Entry } from "@amqp/topology";
 import {
   afterEdit,
+  asSuccessor,
   hasChosenPassword,
   hasInitialPassword,
   isDefaultUser,
+  isRestrictedDefault,
   succeeds,
   withDefaultSettings,
   withoutStaleAccess,
@@ -100,13 +102,17 @@ export class UserStore implements Users {
       (user) => isDefaultUser(user) || (user.permissions === "all" && !user.isAdditional),
     );
     const isVacant = replaced.length === stored.length || hasPredecessor;
+    let restricted = replaced.find(isRestrictedDefault);
     for (const user of wanted.filter(isDefaultUser)) {
       const isNeeded = stored.length === 0 || (isVacant && hasChosenPassword(user));
-      const created = isNeeded && user !== keptDefault ? user : undefined;
+      const successor = restricted === undefined ? user : asSuccessor(restricted, user);
+      const created = isNeeded && user !== keptDefault ? successor : undefined;
       const before = await this.#write(user.name, (existing) =>
         existing ? withDefaultSettings(existing, user) : created,
       );
-      if (before === undefined && created !== undefined) changed("set", user.name);
+      if (before !== undefined || created === undefined) continue;
+      changed("set", user.name);
+      restricted = undefined;
     }
     // Written first: a bucket without users would let a gateway without settings start without logins.
     for (const user of users.filter((each) => !isDefaultUser(each))) {
@@ -131,9 +137,11 @@ export class UserStore implements Users {
     const isLeftEmpty = replaced.length === (await this.list()).length;
     for (const [at, user] of replaced.entries()) {
       // On a broker without users, the next start would create the default user that this one has refused.
-      const staysDisabled = at === 0 && isLeftEmpty && users.length > 0;
-      await this.#write(user.name, () => (staysDisabled ? disabled(user) : undefined));
-      if (!staysDisabled || user.passwordHash !== "") changed("delete", user.name);
+      const placeholder = at === 0 && isLeftEmpty && users.length > 0 ? disabled(user) : undefined;
+      // Without its password, a restricted default user keeps its rights for a start that brings it back.
+      const kept = user === restricted ? { ...user, passwordHash: "" } : placeholder;
+      await this.#write(user.name, () => kept);
+      if (kept === undefined || user.passwordHash !== "") changed("delete", user.name);
     }
     for (const { name } of (await this.list()).filter((user) => withoutStaleAccess(user) !== user)) {
       await this.#write(name, (user) => user && withoutStaleAccess(user));
