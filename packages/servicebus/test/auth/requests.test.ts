@@ -5,6 +5,7 @@ import { fake } from "../../../../e2e/harness/fake.ts";
 import { identify } from "../../src/auth/identities.ts";
 import { authorizePassword } from "../../src/auth/sas.ts";
 import { openCbs } from "../../src/links/cbs.ts";
+import { LockJobs } from "../../src/links/jobs.ts";
 import { openManagement } from "../../src/links/management.ts";
 
 it.for([
@@ -13,7 +14,7 @@ it.for([
   [{ entity: "other" }, 401],
   [{ namespace: "bank" }, 401],
 ] as const)("a token with %j, put for q in the namespace shop, is answered %i", async ([fields, status]) => {
-  const authorizations = { namespace: "shop", grant: vi.fn() };
+  const authorizations = { namespace: "shop", grant: vi.fn(), found: vi.fn() };
   const context = {
     authorize: async () => ({ scope: "", namespace: "shop", entity: undefined, ...fields }),
     exists: async () => true,
@@ -46,7 +47,7 @@ it.for([
       connection: { recordError: vi.fn(), signal: undefined },
       node: { sessions: undefined },
       transactions: {},
-      jobs: {},
+      jobs: new LockJobs(),
     }),
   );
   for (const name of operations)
