@@ -93,7 +93,7 @@ it.for([0, 1])("a get from each of many backlogs reads only their heads, after %
   await channel.waitForConfirms();
   for (const queue of queues)
     expect(await channel.get(queue, { noAck: true })).toMatchObject({ fields: { messageCount: ids.length - 1 } });
-  expect(pulled(requests) / queues.length).toBeLessThan(500);
+  expect(pulled(requests) / queues.length).toBeLessThan(300);
   const received = await Promise.all(queues.map((queue) => receive(channel, queue)));
   await until(() => received.every(({ length }) => length >= ids.length - 1));
   for (const texts of received) expect(texts).toEqual(ids.slice(1));
