@@ -40,15 +40,22 @@ export class JobWait {
 
   #add(address: string | Jobs): Application {
     const connections: Jobs[] = [];
+    const startedAt = performance.now();
+    const awaitOwn = (): Promise<unknown> =>
+      atMostUntil(Math.max(0, startedAt + application.timeoutMs - performance.now()), () =>
+        connections.every((jobs) => jobs.areFinished()),
+      );
     // The other connections of this stop join before the first check.
     const own = Promise.resolve().then(async () => {
-      await atMostUntil(application.timeoutMs, () => connections.every((jobs) => jobs.areFinished()));
+      await awaitOwn();
       this.#applications.delete(address);
     });
     const finished = own.then(async () => {
       if (connections.some(({ hasConsumers }) => hasConsumers)) return;
       this.#all ??= this.#awaitAll();
       await this.#all;
+      // A client needs no consumer to start a job: it may have received a deferred message meanwhile.
+      await awaitOwn();
     });
     const application: Application = { connections, timeoutMs: 0, own, finished };
     this.#applications.set(address, application);
