@@ -27,8 +27,7 @@ interface Lease extends LeaseFields {
 }
 
 /** The lock on a message that has not been settled since. */
-export interface LeasedLock {
-  readonly token: string;
+export interface LeasedLock extends Pick<LeaseFields, "token" | "recordVersion"> {
   readonly hasExpired: boolean;
 }
 
@@ -57,7 +56,8 @@ export class LockLeases {
   async find(sequence: number): Promise<LeasedLock | undefined> {
     const lease = await this.#read(sequence);
     if (lease === undefined || isSettledSince(await this.#records.read(sequence), lease)) return undefined;
-    return { token: lease.token, hasExpired: this.#store.clock.now() >= lease.until + LEASE_MARGIN_MS };
+    const { token, recordVersion, until } = lease;
+    return { token, recordVersion, hasExpired: this.#store.clock.now() >= until + LEASE_MARGIN_MS };
   }
 
   /** The messages among these that a lease hides. */

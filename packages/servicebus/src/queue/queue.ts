@@ -477,7 +477,7 @@ export class Queue implements Target {
       deliveryCount,
       ackSubject,
       since,
-      newToken(sequence, stampOf(time, record)),
+      newToken(sequence, stampOf(time, record?.version)),
     );
     held.recordVersion = record?.version ?? 0;
     this.#holders.set(sequence, held);
@@ -577,7 +577,11 @@ export class Queue implements Target {
     if (stored?.subject !== this.active) return undefined;
     const record = await this.records.read(sequence);
     const isDeferred = record?.state === "deferred";
-    if (record?.state === "moved" || !hasStamp(token, isDeferred ? 0 : stampOf(stored.time, record))) return undefined;
+    // A refused settlement leaves its intent, but ends no lock. Only the lease still knows the version that the token names.
+    const leased = record?.isIntent === true && !isDeferred ? await this.lockLeases.find(sequence) : undefined;
+    const isLeased = leased?.hasExpired === false && leased.token === token.toString("hex");
+    const version = isLeased ? leased.recordVersion : (record?.version ?? 0);
+    if (record?.state === "moved" || !hasStamp(token, isDeferred ? 0 : stampOf(stored.time, version))) return undefined;
     const message = readMessage(stored.payload);
     const isExpired =
       !isDeferred && this.deadLetters !== undefined && this.#store.clock.now() >= this.expiryOf(message, stored.time);
@@ -585,7 +589,7 @@ export class Queue implements Target {
     if (isExpired && !isHandedOver && !(await this.mayBeHeld([sequence])).has(sequence)) return undefined;
     const since = performance.now();
     const held = new HeldMessage(this, sequence, this.deliveriesOf(sequence, message, record), undefined, since, token);
-    held.recordVersion = record?.version ?? 0;
+    held.recordVersion = version;
     let isAdopted = false;
     try {
       isAdopted =
@@ -639,6 +643,6 @@ export class Queue implements Target {
 }
 
 /** Identifies a message and the version of its record, for a lock token. */
-function stampOf(time: number, record: MessageRecord | undefined): number {
-  return time + (record?.version ?? 0);
+function stampOf(time: number, recordVersion: number = 0): number {
+  return time + recordVersion;
 }

@@ -29,6 +29,7 @@ it.for([
   ["300174", "a token from before the last gateway's stop does not take the next holder's lock after a crash"],
   ["500091", "a stop waits for a deferred message that is being received"],
   ["700920", "a stop waits for a job that begins while it waits for other clients"],
+  ["803523", "a lock whose dead letter was refused outlasts its gateway's stop"],
 ])("seed %s: %s", TIMEOUT, async ([seed = ""]) => {
   expect(await simulate(seed, "1", "--servicebus")).toBe("0 of 1 runs failed\n");
 });
