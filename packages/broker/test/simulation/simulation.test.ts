@@ -8,3 +8,7 @@ it("whole replicas keep every law with 30 seeds, and leave no timer", async () =
 it("each known race ends well", async () => {
   expect(await simulate("1", "3", "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
 });
+
+it("the model skips the redelivery of a message that was deleted while its server lagged", async () => {
+  expect(await simulate("1800582", "1")).toBe("0 of 1 runs failed\n");
+});

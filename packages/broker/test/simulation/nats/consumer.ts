@@ -20,7 +20,7 @@ interface Position {
 /** What a consumer needs of its stream. */
 interface Source {
   readonly time: { readonly now: number; after(ms: number, run: () => void): unknown };
-  at(sequence: number): WholeMessage;
+  at(sequence: number): WholeMessage | undefined;
   above(subject: string, sequence: number): readonly WholeMessage[];
 }
 
@@ -93,12 +93,18 @@ export class ModelConsumer {
     for (let request = this.requests[0]; request !== undefined; request = this.requests[0]) {
       const sequence = this.redeliveries.shift() ?? this.#stream.above(this.subject, position.delivered)[0]?.sequence;
       if (sequence === undefined) return;
+      const message = this.#stream.at(sequence);
+      // A lagging server has delivered it, and has applied its deletion since. NATS skips such a redelivery.
+      if (message === undefined) {
+        position.pending.delete(sequence);
+        continue;
+      }
       const attempts = (position.pending.get(sequence) ?? 0) + 1;
       position.pending.set(sequence, attempts);
       position.delivered = Math.max(position.delivered, sequence);
       const pending = this.#stream.above(this.subject, position.delivered).length;
       const known = { attempts, pending, deliverySequence: ++position.deliveredSequence };
-      request.send({ ...this.#stream.at(sequence), ...known, ackSubject: `${this.name} ${sequence}` });
+      request.send({ ...message, ...known, ackSubject: `${this.name} ${sequence}` });
       this.requests.shift();
       if (--request.left > 0) this.requests.push(request);
     }

@@ -158,7 +158,7 @@ export class Nats {
       above: (_: string, sequence: number) => this.above(consumer.spec.filters, sequence, consumer.server),
       at: (sequence: number) => {
         this.changed(consumer);
-        return (this.at(sequence, consumer.server) ?? this.at(sequence)) as WholeMessage;
+        return this.at(sequence, consumer.server) ?? this.at(sequence);
       },
     };
     const consumer: Consumer = { spec, server: this.anyServer(), model: new ModelConsumer(stream, spec.queue, "") };
