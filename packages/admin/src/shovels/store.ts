@@ -51,13 +51,16 @@ export function describeShovel({ vhost, name, value }: Parameter): JsonObject & 
   return { component: SHOVEL, vhost, name, value: withoutPasswords(value) };
 }
 
+const UNREPORTED_CALL = "no gateway runs it yet; if that lasts, upgrade all gateways to 1.0.0-rc.5 or later";
+
 /** By the fields of RabbitMQ's `/api/shovels`. A shovel that no gateway reports is `starting`. */
 export async function shovelStates(root: Management): Promise<readonly JsonObject[]> {
   const stored = storedShovels(root);
   const reported = stored.length === 0 ? undefined : await SHOVEL_TOPIC.read(root.inspector);
   return stored.map(({ vhost, name, value }) => {
     const status = reported?.items.find((each) => each.vhost === vhost && each.name === name);
-    const { state = "starting", reason, since, forwarded, pending, remaining, failed, lastError } = status ?? {};
+    const { state = "starting", since, forwarded, pending, remaining, failed, lastError } = status ?? {};
+    const reason = status === undefined && isCall(value) ? UNREPORTED_CALL : status?.reason;
     return {
       ...{ name, vhost, type: "dynamic", state, reason, forwarded, pending, failed, last_error: lastError },
       ...((state === "running" || state === "blocked") && {
