@@ -20,7 +20,7 @@ import {
 import { createStreamSync, embeddedLogin, isServerOf, portServedFrom, syncsBeforeConfirm } from "@amqp/embedded-nats";
 import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { readAccounts } from "../config/auth/accounts.ts";
 import { readNats } from "../config/auth/auth-config.ts";
 import type { LogLevel } from "../config/config.ts";
@@ -61,13 +61,10 @@ const CONNECTION_SETTINGS: readonly SettingName[] = [
 /** How long NATS and the gateways may take to answer. */
 export const COMMAND_TIMEOUT_MS = 5_000;
 
-/** Adds the options by which a command finds the broker, at the end of its help. */
-export function addPlace(command: Command): Command {
-  return addSettings(command, CONNECTION_SETTINGS).option(
-    "--vhost <NAME>",
-    "virtual host, organization or NATS account",
-    "/",
-  );
+/** Adds the options by which a command finds the broker, at the end of its help. `vhostDefault` replaces `/` in that help. */
+export function addPlace(command: Command, { vhostDefault }: { readonly vhostDefault?: string } = {}): Command {
+  const vhost = new Option("--vhost <NAME>", "virtual host, organization or NATS account").default("/", vhostDefault);
+  return addSettings(command, CONNECTION_SETTINGS).addOption(vhost);
 }
 
 /** Where the broker's NATS servers are. */

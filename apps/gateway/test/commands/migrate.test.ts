@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
+import { program } from "../../src/cli/program.ts";
 import { ALL_RIGHTS, Managed } from "../managed.ts";
 import { runCommand } from "./run.ts";
 
@@ -69,4 +70,9 @@ it("moves the selected queues, one with consumers only by --force, and imports n
   // The consumer still holds the first message.
   expect(await migrate([...flags, "--force"])).toMatch(/exit 1$/);
   expect(await target.drain("jobs-busy")).toBe("bc");
+});
+
+it("the help says that a migration covers all virtual hosts by default", () => {
+  const command = program().commands.find((each) => each.name() === "migrate");
+  expect(command?.helpInformation().replace(/\s+/g, " ")).toContain("(default: all virtual hosts)");
 });
