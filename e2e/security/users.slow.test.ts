@@ -84,7 +84,7 @@ it("the documented commands manage a user on every worker", async () => {
   await run(grant);
   expect(JSON.parse(await run(list))).toMatchObject([
     { name: "admin" },
-    { name: "auditor", permissions: [{ read: ".*", write: "" }] },
+    { name: "auditor", permissions: [{ read: "^reports", write: "" }] },
     { name: "reader" },
   ]);
   const closed = (await Promise.all([1, 2, 3, 4].map(() => login(gateway.port, auditor)))).map(closing);

@@ -124,7 +124,11 @@ export const KINDS = {
     "start all gateways with the same AMQP_NATS_HEADERS, because each converts only the headers that it lists",
   ],
   "nats-consumer-bypassed": ["warning", "NATS consumer misses messages", "Read an outlet of the exchange instead."],
-  "outlet-broken": ["warning", "Outlet misses messages", "Create the outlet again, or delete it."],
+  "outlet-broken": [
+    "warning",
+    "Outlet misses messages",
+    "Upgrade any older gateway. Otherwise create the outlet again, or delete it.",
+  ],
   "republish-refused": [
     "warning",
     "Republished messages refused",
