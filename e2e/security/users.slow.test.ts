@@ -72,7 +72,7 @@ it("the tutorial's two commands give a reader that cannot publish or delete over
 });
 
 it("the documented commands manage a user on every worker", async () => {
-  const gateway = await startGateway({ args: [...WITH_EXAMPLE, "--workers", "2"] });
+  const gateway = await startGateway({ args: [...WITH_EXAMPLE, "--profile", "rabbitmq", "--workers", "2"] });
   const run = async (args: string[] = []): Promise<string> => {
     const ran = await runCommand(args, { AMQP_DATA_DIR: gateway.dataDir });
     expect(ran).toMatchObject({ code: 0, err: "" });
