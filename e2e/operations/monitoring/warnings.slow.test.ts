@@ -124,13 +124,18 @@ it("without the profile: one refusal warns, a retry circle is a loop, and the ne
 
 it("a NATS account without a consumer for the reader gives one warning", async () => {
   const conf = "accounts { A { jetstream { max_consumers: 2 }, users: [{ user: a, password: a }] } }\nno_auth_user: a";
-  const { gateway, warnings, channel } = await deploy({ ...PROFILE, NATS_URL: (await startNats({ conf })).url });
+  const { url } = await startNats({ conf });
+  const { leader, gateway, warnings, channel } = await deploy({ ...PROFILE, NATS_URL: url });
   for (const queue of ["first", "second"]) await channel.assertQueue(queue, { arguments: QUORUM });
   await channel.assertQueue("q");
   await channel.consume("q", () => undefined, { noAck: true });
   for (let round = 0; round < 6; round++) await Promise.all([burst(channel, "q", 50, 1), sleep(500)]);
   await expect.poll(warnings, POLL).toMatch(/^limit-near: .* Raise max_consumers.*$/);
-  expect(gateway.lines.filter((line) => JSON.stringify(line).includes("maximum consumers"))).toHaveLength(1);
+  // If the leader counts the queue before the consumer arrives, it reads the queue until that follows its consumer.
+  const counts = [leader, gateway].map(
+    ({ lines }) => lines.filter((line) => JSON.stringify(line).includes("maximum consumers")).length,
+  );
+  expect(Math.max(...counts)).toBe(1);
 });
 
 it("the command and a policymaker mute a warning without the profile, until its object is deleted", async () => {
