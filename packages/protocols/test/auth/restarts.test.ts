@@ -4,7 +4,14 @@ import { expect, it, vi } from "vitest";
 import { fake } from "../../../../e2e/harness/fake.ts";
 import { matchesPassword } from "../../src/auth/users/passwords.ts";
 import { UserStore } from "../../src/auth/users/store.ts";
-import { permissionIn, readUser, type User, withoutVhost, withPermission } from "../../src/auth/users/user.ts";
+import {
+  permissionIn,
+  readUser,
+  type User,
+  withoutVhost,
+  withPermission,
+  withTopicPermission,
+} from "../../src/auth/users/user.ts";
 
 const NAMES = ["guest", "app", "ada"];
 const PASSWORDS = ["guest", "one", "two", "edited"];
@@ -143,20 +150,80 @@ const INTERLUDES: Readonly<Record<string, readonly (readonly User[])[]>> = {
   "AMQP_USER and no user": [[administrator("root", "two")], []],
 };
 
-it.for(Object.keys(INTERLUDES).flatMap((each) => ["an edit", "a setting"].map((by) => [by, each] as const)))(
-  "a default user that %s has restricted stays so after starts with %s",
-  async ([by, interlude]) => {
+const RESTRICTIONS: Readonly<Record<string, (user: User) => User | undefined>> = {
+  tags: (user) => EDITS.untag?.(user),
+  permissions: (user) => EDITS.restrict?.(user),
+  topicPermissions: (user) => withTopicPermission(user, "/", { exchange: "amq.topic", write: "^a", read: "^a" }),
+  limits: (user) => ({ ...user, limits: { "max-connections": 0 } }),
+};
+
+const RESTRICTED = Object.keys(INTERLUDES).flatMap((interlude) =>
+  ["one", "guest"].flatMap((password) =>
+    ["settings", ...Object.keys(RESTRICTIONS)].map((part) => [password, part, interlude] as const),
+  ),
+);
+
+it.for(RESTRICTED)(
+  "a default user with the password %s keeps its restricted %s after starts with %s",
+  async ([password, part, interlude]) => {
     const store = emptyStore();
-    await store.configure([defaultUser("app", "one", by === "a setting")], vi.fn());
-    if (by === "an edit")
-      for (const edit of [EDITS.untag, EDITS.restrict]) await store.change("app", (user) => user && edit?.(user));
+    await store.configure([defaultUser("app", password, part === "settings")], vi.fn());
+    if (part !== "settings") await store.change("app", (user) => user && RESTRICTIONS[part]?.(user));
+    const restrictionsOf = (user: User) => [rightsOf(user), user.topicPermissions, user.limits];
+    const before = (await store.list()).map(restrictionsOf);
     for (const wanted of [...(INTERLUDES[interlude] ?? []), [defaultUser("app", "one")]]) {
       await store.configure(wanted, vi.fn());
       const logins = await loginsOf(store);
       expect(logins.map((login) => login.split(":")[0])).toEqual(wanted.map((user) => user.name));
-      expect((await store.list()).filter((user) => !user.isConfigured).flatMap(rightsOf)).toEqual([]);
+      expect((await store.list()).filter((user) => !user.isConfigured).map(restrictionsOf)).toEqual(before);
     }
     expect(await store.list()).toMatchObject([{ name: "app" }]);
+  },
+);
+
+it.for(["delete", "password", "untag"])(
+  "an AMQP_USER of the default user's name leaves no administrator behind after the edit %s",
+  async (edit) => {
+    const store = emptyStore();
+    await store.configure([defaultUser("app", "one")], vi.fn());
+    await store.change("ada", () => readUser("ada", { password: "two" }));
+    await store.change("app", (user) => user && EDITS[edit]?.(user));
+    await store.configure([administrator("app", "two")], vi.fn());
+    await store.change("app", (user) => user && readUser("app", { tags: ["administrator", "monitoring"] }, user));
+    for (const _ of [1, 2]) await store.configure([defaultUser("app", "one")], vi.fn());
+    expect(await loginsOf(store)).toEqual(["ada:two"]);
+  },
+);
+
+it("an unedited default user returns after an AMQP_USER of its name", async () => {
+  const store = emptyStore();
+  await store.configure([defaultUser("app", "one")], vi.fn());
+  await store.change("ada", () => readUser("ada", { password: "two" }));
+  for (const user of [administrator("app", "two"), defaultUser("app", "one")]) await store.configure([user], vi.fn());
+  expect(await loginsOf(store)).toEqual(["ada:two", "app:one"]);
+});
+
+it.for([[[]], ["all"]] as const)(
+  "a deleted default user stays deleted when the only listed user, with the permissions %j, is renamed",
+  async ([permissions]) => {
+    const store = emptyStore();
+    const listed = (name: string): User => ({ ...readUser(name, { password: "two" }), permissions });
+    await store.configure([defaultUser("app", "one"), listed("ada")], vi.fn());
+    await store.change("app", () => undefined);
+    for (const name of ["bob", "eve"]) await store.configure([defaultUser("app", "one"), listed(name)], vi.fn());
+    expect(await loginsOf(store)).toEqual(["eve:two"]);
+  },
+);
+
+it.for(["beside definitions", "with a stored user's name"])(
+  "a default user that is not created, %s, replaces nobody",
+  async (way) => {
+    const store = emptyStore();
+    await store.configure([defaultUser("app", "one")], vi.fn());
+    await store.change("ada", () => readUser("ada", { password: "edited" }));
+    if (way === "beside definitions") await store.configure([], vi.fn(), defaultUser("other", "two"));
+    else await store.configure([defaultUser("ada", "two")], vi.fn());
+    expect(await loginsOf(store)).toEqual(["ada:edited", "app:one"]);
   },
 );
 

@@ -31,16 +31,40 @@ export function isImportedGuest(user: User): boolean {
   return user.isImported === true || (!isDefaultUser(user) && !hasChosenPassword(user));
 }
 
-/** Whether `wanted`, a user of the settings with another name, takes the place of a default user with its initial password. */
-export function succeeds(wanted: User, stored: User): boolean {
-  if (!isDefaultUser(wanted)) return wanted.permissions === "all" || !hasChosenPassword(stored);
-  return hasChosenPassword(wanted) && (wanted.name !== GUEST || !hasChosenPassword(stored));
+/** Whether this is a default user with restrictions, which must outlast its name and its password. */
+export function isRestrictedDefault(user: User): boolean {
+  const { permissions, tags, topicPermissions = [], limits = {} } = user;
+  const hasAllRights = permissions === "all" && tags.includes(ADMINISTRATOR) && topicPermissions.length === 0;
+  return isDefaultUser(user) && (!hasAllRights || Object.keys(limits).length > 0);
 }
 
-/** Whether this is a default user with restrictions, which must outlast its name and its password. That of `guest` protects nothing. */
-export function isRestrictedDefault(user: User): boolean {
-  const isRestricted = user.permissions !== "all" || !user.tags.includes(ADMINISTRATOR);
-  return isDefaultUser(user) && isRestricted && !matchesPassword(user.passwordHash, GUEST);
+/** The stored users that a start deletes. Its settings define `users`, and name `keptDefault` without creating it. */
+export function replacedUsers(stored: readonly User[], users: readonly User[], keptDefault?: User): readonly User[] {
+  const wanted = keptDefault === undefined ? users : [...users, keptDefault];
+  // The `guest` that nobody chose replaces nobody.
+  if (wanted.length === 1 && wanted[0]?.isDefault) return [];
+  const storedAs = ({ name }: User): User | undefined => stored.find((user) => user.name === name);
+  const successors = users.filter((user) => !isDefaultUser(user) || isOpenToDefault(storedAs(user)));
+  const isSucceeded = (user: User): boolean =>
+    hasInitialPassword(user) && successors.some((each) => succeeds(each, user));
+  const unnamed = stored.filter((user) => !wanted.some(({ name }) => name === user.name));
+  const replaced = unnamed.filter((user) => user.isConfigured || isSucceeded(user));
+  // An additional user that leaves the settings becomes the default user of its name only if nobody else is left.
+  const [namesake] = wanted.filter(isDefaultUser).map(storedAs);
+  const isRevoked = namesake?.isAdditional === true && stored.length > replaced.length + 1;
+  return isRevoked ? [...replaced, namesake] : replaced;
+}
+
+/** Whether the default user of the settings gets the name that `stored` has. */
+function isOpenToDefault(stored: User | undefined): boolean {
+  if (stored === undefined) return true;
+  return stored.isConfigured ? !stored.isAdditional : hasInitialPassword(stored);
+}
+
+/** Whether `wanted`, a user of the settings with another name, takes the place of a default user with its initial password. */
+function succeeds(wanted: User, stored: User): boolean {
+  if (!isDefaultUser(wanted)) return wanted.permissions === "all" || !hasChosenPassword(stored);
+  return hasChosenPassword(wanted) && (wanted.name !== GUEST || !hasChosenPassword(stored));
 }
 
 /** The default user of the settings, with the restrictions of the one that it replaces. */
@@ -55,7 +79,7 @@ function followedParts({ isDefault, followsSettings }: User): NonNullable<User["
 /** Applies the default user of the settings to the stored user of that name. */
 export function withDefaultSettings(stored: User, wanted: User): User {
   // Earlier releases stored the default user as a configured one.
-  const { isConfigured, isDefault: _, addedTags = [], ...user } = stored;
+  const { isConfigured, isDefault: _, isAdditional: __, addedTags = [], ...user } = stored;
   if (wanted.isDefault && !isConfigured) return stored;
   const parts = isConfigured ? ALL_PARTS : followedParts(stored);
   if (parts.length === 0) return stored;

@@ -12,7 +12,7 @@ import {
   hasInitialPassword,
   isDefaultUser,
   isRestrictedDefault,
-  succeeds,
+  replacedUsers,
   withDefaultSettings,
   withoutStaleAccess,
 } from "./default-user.ts";
@@ -95,8 +95,8 @@ export class UserStore implements Users {
     const wanted = keptDefault === undefined ? users : [...users, keptDefault];
     for (const user of wanted) this.check(user, undefined);
     const stored = await this.list();
-    // The `guest` that nobody chose gives way only to a user who is created in its place.
-    const replaced = stored.filter((user) => isReplaced(user, wanted) && (users.length > 0 || !user.isDefault));
+    const replaced = replacedUsers(stored, users, keptDefault);
+    const listed = users.filter((user) => !isDefaultUser(user));
     // As in RabbitMQ, a default user is for a broker without users. It also succeeds an earlier one, or that of AMQP_USER.
     const hasPredecessor = replaced.some(
       (user) => isDefaultUser(user) || (user.permissions === "all" && !user.isAdditional),
@@ -104,7 +104,9 @@ export class UserStore implements Users {
     const isVacant = replaced.length === stored.length || hasPredecessor;
     let restricted = replaced.find(isRestrictedDefault);
     for (const user of wanted.filter(isDefaultUser)) {
-      const isNeeded = stored.length === 0 || (isVacant && hasChosenPassword(user));
+      if (replaced.some(({ name }) => name === user.name)) continue;
+      const hasPlace = hasPredecessor || (isVacant && listed.length === 0);
+      const isNeeded = stored.length === 0 || (hasPlace && hasChosenPassword(user));
       const successor = restricted === undefined ? user : asSuccessor(restricted, user);
       const created = isNeeded && user !== keptDefault ? successor : undefined;
       const before = await this.#write(user.name, (existing) =>
@@ -115,22 +117,11 @@ export class UserStore implements Users {
       restricted = undefined;
     }
     // Written first: a bucket without users would let a gateway without settings start without logins.
-    for (const user of users.filter((each) => !isDefaultUser(each))) {
+    for (const user of listed) {
       const before = await this.#write(user.name, (existing) => {
-        const { addedTags, topicPermissions, limits, revokedVhosts } = existing?.isConfigured ? existing : user;
-        const tags = [...new Set([...user.tags, ...(addedTags ?? [])])];
-        const added = addedTags?.filter((tag) => !user.tags.includes(tag));
-        const isAdditional = existing === undefined ? !isVacant : existing.isAdditional;
-        return {
-          ...user,
-          tags,
-          ...(isAdditional && { isAdditional }),
-          ...(added && { addedTags: added }),
-          ...(topicPermissions && { topicPermissions }),
-          ...(revokedVhosts && { revokedVhosts }),
-          ...(limits && { limits }),
-          isConfigured: true,
-        };
+        const replacesDefault = existing && hasInitialPassword(existing) && !isRestrictedDefault(existing);
+        const joinsOthers = users.some(isDefaultUser) || !(isVacant || replacesDefault);
+        return asConfigured(user, existing, { joinsOthers });
       });
       if (before?.isConfigured !== true) changed("set", user.name);
     }
@@ -143,6 +134,10 @@ export class UserStore implements Users {
       await this.#write(user.name, () => kept);
       if (kept === undefined || user.passwordHash !== "") changed("delete", user.name);
     }
+    await this.#endStaleAccess(changed);
+  }
+
+  async #endStaleAccess(changed: Audit): Promise<void> {
     for (const { name } of (await this.list()).filter((user) => withoutStaleAccess(user) !== user)) {
       await this.#write(name, (user) => user && withoutStaleAccess(user));
       changed("set", name);
@@ -178,10 +173,21 @@ export class UserStore implements Users {
   }
 }
 
-/** Whether a start whose settings define `wanted` deletes a stored user. The `guest` that nobody chose replaces nobody. */
-function isReplaced(user: User, wanted: readonly User[]): boolean {
-  if (wanted.some(({ name }) => name === user.name) || (wanted.length === 1 && wanted[0]?.isDefault)) return false;
-  return user.isConfigured === true || (hasInitialPassword(user) && wanted.some((other) => succeeds(other, user)));
+/** The record of a user that the settings define, with what was added to it at run time. */
+function asConfigured(user: User, existing: User | undefined, { joinsOthers }: { joinsOthers: boolean }): User {
+  const { addedTags, topicPermissions, limits, revokedVhosts } = existing?.isConfigured ? existing : user;
+  const added = addedTags?.filter((tag) => !user.tags.includes(tag));
+  const isAdditional = existing?.isConfigured ? existing.isAdditional : joinsOthers;
+  return {
+    ...user,
+    tags: [...new Set([...user.tags, ...(addedTags ?? [])])],
+    ...(isAdditional && { isAdditional }),
+    ...(added && { addedTags: added }),
+    ...(topicPermissions && { topicPermissions }),
+    ...(revokedVhosts && { revokedVhosts }),
+    ...(limits && { limits }),
+    isConfigured: true,
+  };
 }
 
 /** A configured user that has left the settings, and can no longer log in. */
@@ -202,7 +208,13 @@ function keepConfigured(existing: User, user: User | undefined): User {
     );
   const { addedTags: _, ...rest } = user;
   const addedTags = user.tags.filter((tag) => !ownTags.includes(tag));
-  return { ...rest, ...(addedTags.length > 0 && { addedTags }), isConfigured: true };
+  const { isAdditional } = existing;
+  return {
+    ...rest,
+    ...(addedTags.length > 0 && { addedTags }),
+    ...(isAdditional && { isAdditional }),
+    isConfigured: true,
+  };
 }
 
 function keyOf(name: string): string {
