@@ -195,6 +195,39 @@ it.for(["delete", "password", "untag"])(
   },
 );
 
+it("a restricted default user that is deleted beside AMQP_USER stays deleted", async () => {
+  const store = emptyStore();
+  await store.configure([defaultUser("app", "one", true)], vi.fn());
+  await store.configure([administrator("root", "two")], vi.fn());
+  await store.change("ada", () => readUser("ada", { password: "two" }));
+  await store.change("app", () => undefined);
+  await store.configure([defaultUser("app", "one")], vi.fn());
+  expect(await loginsOf(store)).toEqual(["ada:two"]);
+});
+
+it.for(["AMQP_USER", "a listed user"])(
+  "a default user that takes the name of %s keeps the restrictions",
+  async (kind) => {
+    const store = emptyStore();
+    const restricted = defaultUser("app", "one", true);
+    await store.configure([restricted], vi.fn());
+    const listed = [restricted, readUser("ada", { password: "edited" })];
+    await store.configure(kind === "AMQP_USER" ? [administrator("ada", "edited")] : listed, vi.fn());
+    await store.configure([defaultUser("ada", "two")], vi.fn());
+    expect(await loginsOf(store)).toEqual(["ada:two"]);
+    expect(await store.list()).toMatchObject([{ tags: restricted.tags, permissions: restricted.permissions }]);
+  },
+);
+
+it("a deleted default user does not return under the name of a listed user", async () => {
+  const store = emptyStore();
+  const listed = (name: string): User => readUser(name, { password: "two" });
+  await store.configure([defaultUser("app", "one"), listed("ada")], vi.fn());
+  await store.change("app", () => undefined);
+  for (const name of ["ada", "app"]) await store.configure([defaultUser(name, "one"), listed("bob")], vi.fn());
+  expect(await loginsOf(store)).toEqual(["bob:two"]);
+});
+
 it("an unedited default user returns after an AMQP_USER of its name", async () => {
   const store = emptyStore();
   await store.configure([defaultUser("app", "one")], vi.fn());

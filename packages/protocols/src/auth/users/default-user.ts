@@ -47,18 +47,17 @@ export function replacedUsers(stored: readonly User[], users: readonly User[], k
   const successors = users.filter((user) => !isDefaultUser(user) || isOpenToDefault(storedAs(user)));
   const isSucceeded = (user: User): boolean =>
     hasInitialPassword(user) && successors.some((each) => succeeds(each, user));
-  const unnamed = stored.filter((user) => !wanted.some(({ name }) => name === user.name));
-  const replaced = unnamed.filter((user) => user.isConfigured || isSucceeded(user));
-  // An additional user that leaves the settings becomes the default user of its name only if nobody else is left.
-  const [namesake] = wanted.filter(isDefaultUser).map(storedAs);
-  const isRevoked = namesake?.isAdditional === true && stored.length > replaced.length + 1;
-  return isRevoked ? [...replaced, namesake] : replaced;
+  return stored.filter((user) => {
+    const namesake = wanted.find(({ name }) => name === user.name);
+    // A default user inherits nothing from an additional user that has left the settings.
+    if (namesake !== undefined) return isDefaultUser(namesake) && user.isAdditional === true;
+    return user.isConfigured === true || isSucceeded(user);
+  });
 }
 
 /** Whether the default user of the settings gets the name that `stored` has. */
 function isOpenToDefault(stored: User | undefined): boolean {
-  if (stored === undefined) return true;
-  return stored.isConfigured ? !stored.isAdditional : hasInitialPassword(stored);
+  return stored === undefined || stored.isConfigured === true || hasInitialPassword(stored);
 }
 
 /** Whether `wanted`, a user of the settings with another name, takes the place of a default user with its initial password. */
@@ -79,7 +78,7 @@ function followedParts({ isDefault, followsSettings }: User): NonNullable<User["
 /** Applies the default user of the settings to the stored user of that name. */
 export function withDefaultSettings(stored: User, wanted: User): User {
   // Earlier releases stored the default user as a configured one.
-  const { isConfigured, isDefault: _, isAdditional: __, addedTags = [], ...user } = stored;
+  const { isConfigured, isDefault: _, addedTags = [], ...user } = stored;
   if (wanted.isDefault && !isConfigured) return stored;
   const parts = isConfigured ? ALL_PARTS : followedParts(stored);
   if (parts.length === 0) return stored;

@@ -95,7 +95,7 @@ export class UserStore implements Users {
     const wanted = keptDefault === undefined ? users : [...users, keptDefault];
     for (const user of wanted) this.check(user, undefined);
     const stored = await this.list();
-    const replaced = replacedUsers(stored, users, keptDefault);
+    let replaced = replacedUsers(stored, users, keptDefault);
     const listed = users.filter((user) => !isDefaultUser(user));
     // As in RabbitMQ, a default user is for a broker without users. It also succeeds an earlier one, or that of AMQP_USER.
     const hasPredecessor = replaced.some(
@@ -104,23 +104,26 @@ export class UserStore implements Users {
     const isVacant = replaced.length === stored.length || hasPredecessor;
     let restricted = replaced.find(isRestrictedDefault);
     for (const user of wanted.filter(isDefaultUser)) {
-      if (replaced.some(({ name }) => name === user.name)) continue;
       const hasPlace = hasPredecessor || (isVacant && listed.length === 0);
       const isNeeded = stored.length === 0 || (hasPlace && hasChosenPassword(user));
       const successor = restricted === undefined ? user : asSuccessor(restricted, user);
       const created = isNeeded && user !== keptDefault ? successor : undefined;
+      const isFree = (existing: User | undefined): boolean => existing === undefined || existing.isAdditional === true;
       const before = await this.#write(user.name, (existing) =>
-        existing ? withDefaultSettings(existing, user) : created,
+        existing && !isFree(existing) ? withDefaultSettings(existing, user) : (created ?? existing),
       );
-      if (before !== undefined || created === undefined) continue;
+      if (created === undefined) continue;
+      replaced = replaced.filter(({ name }) => name !== user.name);
+      if (!isFree(before)) continue;
       changed("set", user.name);
       restricted = undefined;
     }
+    const keepsDefault = users.some(isDefaultUser) || restricted !== undefined;
     // Written first: a bucket without users would let a gateway without settings start without logins.
     for (const user of listed) {
       const before = await this.#write(user.name, (existing) => {
         const replacesDefault = existing && hasInitialPassword(existing) && !isRestrictedDefault(existing);
-        const joinsOthers = users.some(isDefaultUser) || !(isVacant || replacesDefault);
+        const joinsOthers = keepsDefault || !(isVacant || replacesDefault);
         return asConfigured(user, existing, { joinsOthers });
       });
       if (before?.isConfigured !== true) changed("set", user.name);
