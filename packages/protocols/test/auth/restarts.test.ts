@@ -219,6 +219,16 @@ it.for(["AMQP_USER", "a listed user"])(
   },
 );
 
+it("the last listed user keeps its rights when it becomes the default user", async () => {
+  const store = emptyStore();
+  const restricted = defaultUser("app", "one", true);
+  for (const user of [restricted, readUser("app", { password: "two" }), defaultUser("app", "one")])
+    await store.configure([user], vi.fn());
+  await store.configure([defaultUser("app", "one")], vi.fn());
+  expect(await loginsOf(store)).toEqual(["app:one"]);
+  expect((await store.list()).flatMap(rightsOf)).toEqual([]);
+});
+
 it("a deleted default user does not return under the name of a listed user", async () => {
   const store = emptyStore();
   const listed = (name: string): User => readUser(name, { password: "two" });

@@ -49,7 +49,7 @@ export function replacedUsers(stored: readonly User[], users: readonly User[], k
     hasInitialPassword(user) && successors.some((each) => succeeds(each, user));
   return stored.filter((user) => {
     const namesake = wanted.find(({ name }) => name === user.name);
-    // A default user inherits nothing from an additional user that has left the settings.
+    // An additional user that has left the settings holds no place for a default user of its name.
     if (namesake !== undefined) return isDefaultUser(namesake) && user.isAdditional === true;
     return user.isConfigured === true || isSucceeded(user);
   });
@@ -78,7 +78,7 @@ function followedParts({ isDefault, followsSettings }: User): NonNullable<User["
 /** Applies the default user of the settings to the stored user of that name. */
 export function withDefaultSettings(stored: User, wanted: User): User {
   // Earlier releases stored the default user as a configured one.
-  const { isConfigured, isDefault: _, addedTags = [], ...user } = stored;
+  const { isConfigured, isDefault: _, isAdditional: __, addedTags = [], ...user } = stored;
   if (wanted.isDefault && !isConfigured) return stored;
   const parts = isConfigured ? ALL_PARTS : followedParts(stored);
   if (parts.length === 0) return stored;

@@ -106,7 +106,8 @@ export class UserStore implements Users {
     for (const user of wanted.filter(isDefaultUser)) {
       const hasPlace = hasPredecessor || (isVacant && listed.length === 0);
       const isNeeded = stored.length === 0 || (hasPlace && hasChosenPassword(user));
-      const successor = restricted === undefined ? user : asSuccessor(restricted, user);
+      const former = restricted ?? replaced.find(({ name }) => name === user.name);
+      const successor = former === undefined ? user : asSuccessor(former, user);
       const created = isNeeded && user !== keptDefault ? successor : undefined;
       const isFree = (existing: User | undefined): boolean => existing === undefined || existing.isAdditional === true;
       const before = await this.#write(user.name, (existing) =>
@@ -128,16 +129,25 @@ export class UserStore implements Users {
       });
       if (before?.isConfigured !== true) changed("set", user.name);
     }
+    await this.#retire(replaced, changed, { restricted, definesUsers: users.length > 0 });
+    await this.#endStaleAccess(changed);
+  }
+
+  /** Ends the logins of replaced users. `restricted` is a default user among them that got no successor. */
+  async #retire(
+    replaced: readonly User[],
+    changed: Audit,
+    { restricted, definesUsers }: { restricted: User | undefined; definesUsers: boolean },
+  ): Promise<void> {
     const isLeftEmpty = replaced.length === (await this.list()).length;
     for (const [at, user] of replaced.entries()) {
       // On a broker without users, the next start would create the default user that this one has refused.
-      const placeholder = at === 0 && isLeftEmpty && users.length > 0 ? disabled(user) : undefined;
+      const placeholder = at === 0 && isLeftEmpty && definesUsers ? disabled(user) : undefined;
       // Without its password, a restricted default user keeps its rights for a start that brings it back.
       const kept = user === restricted ? { ...user, passwordHash: "" } : placeholder;
       await this.#write(user.name, () => kept);
       if (kept === undefined || user.passwordHash !== "") changed("delete", user.name);
     }
-    await this.#endStaleAccess(changed);
   }
 
   async #endStaleAccess(changed: Audit): Promise<void> {
