@@ -153,14 +153,24 @@ const INTERLUDES: Readonly<Record<string, readonly (readonly User[])[]>> = {
 const RESTRICTIONS: Readonly<Record<string, (user: User) => User | undefined>> = {
   tags: (user) => EDITS.untag?.(user),
   permissions: (user) => EDITS.restrict?.(user),
+  "tags and permissions": (user) => EDITS.restrict?.(EDITS.untag?.(user) as User),
   topicPermissions: (user) => withTopicPermission(user, "/", { exchange: "amq.topic", write: "^a", read: "^a" }),
   limits: (user) => ({ ...user, limits: { "max-connections": 0 } }),
 };
 
+const ALL_RIGHTS = ["administrator", "/", "shop", "other"];
+/** The rights, topic permissions and limits that each restriction leaves. */
+const LEFT: Readonly<Record<string, unknown>> = {
+  settings: [[], undefined, undefined],
+  tags: [["/"], undefined, undefined],
+  permissions: [["administrator"], undefined, undefined],
+  "tags and permissions": [[], undefined, undefined],
+  topicPermissions: [ALL_RIGHTS, [{ vhost: "/", exchange: "amq.topic", write: "^a", read: "^a" }], undefined],
+  limits: [ALL_RIGHTS, undefined, { "max-connections": 0 }],
+};
+
 const RESTRICTED = Object.keys(INTERLUDES).flatMap((interlude) =>
-  ["one", "guest"].flatMap((password) =>
-    ["settings", ...Object.keys(RESTRICTIONS)].map((part) => [password, part, interlude] as const),
-  ),
+  ["one", "guest"].flatMap((password) => Object.keys(LEFT).map((part) => [password, part, interlude] as const)),
 );
 
 it.for(RESTRICTED)(
@@ -170,12 +180,11 @@ it.for(RESTRICTED)(
     await store.configure([defaultUser("app", password, part === "settings")], vi.fn());
     if (part !== "settings") await store.change("app", (user) => user && RESTRICTIONS[part]?.(user));
     const restrictionsOf = (user: User) => [rightsOf(user), user.topicPermissions, user.limits];
-    const before = (await store.list()).map(restrictionsOf);
     for (const wanted of [...(INTERLUDES[interlude] ?? []), [defaultUser("app", "one")]]) {
       await store.configure(wanted, vi.fn());
       const logins = await loginsOf(store);
       expect(logins.map((login) => login.split(":")[0])).toEqual(wanted.map((user) => user.name));
-      expect((await store.list()).filter((user) => !user.isConfigured).map(restrictionsOf)).toEqual(before);
+      expect((await store.list()).filter((user) => !user.isConfigured).map(restrictionsOf)).toEqual([LEFT[part]]);
     }
     expect(await store.list()).toMatchObject([{ name: "app" }]);
   },
