@@ -109,13 +109,12 @@ export class UserStore implements Users {
       const former = restricted ?? replaced.find(({ name }) => name === user.name);
       const successor = former === undefined ? user : asSuccessor(former, user);
       const created = isNeeded && user !== keptDefault ? successor : undefined;
-      const isFree = (existing: User | undefined): boolean => existing === undefined || existing.isAdditional === true;
       const before = await this.#write(user.name, (existing) =>
-        existing && !isFree(existing) ? withDefaultSettings(existing, user) : (created ?? existing),
+        existing && !existing.isAdditional ? withDefaultSettings(existing, user) : (created ?? existing),
       );
       if (created === undefined) continue;
       replaced = replaced.filter(({ name }) => name !== user.name);
-      if (!isFree(before)) continue;
+      if (before && !before.isAdditional) continue;
       changed("set", user.name);
       restricted = undefined;
     }

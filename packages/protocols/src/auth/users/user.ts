@@ -39,7 +39,10 @@ export interface User {
   readonly limits?: Readonly<Partial<Record<"max-connections" | "max-channels", number>>>;
   /** Its password, permissions and tags are defined by the gateway's settings, and changed only there. */
   readonly isConfigured?: true;
-  /** Marks a configured user that joined other users, and replaced no default user. No default user succeeds it. */
+  /**
+   * Marks a configured user that holds no place for a default user: it joined other users, stands beside a default user, or
+   * overwrote an edited one. No default user is created just because it leaves.
+   */
   readonly isAdditional?: true;
   /**
    * Nobody chose this login. It is created only while no user is stored, and can be changed and deleted. Until its password is
