@@ -36,7 +36,7 @@ import { print, printError, printTable, warn, withProgress } from "./output.ts";
 import { addPlace, type Place, readPlace, withNats } from "./visit.ts";
 
 export function addBackup(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
-  addPlace(line.command("backup <folder>"))
+  addPlace(line.command("backup <folder>"), { coversAll: true })
     .description(
       "write all messages, queues, Service Bus entities and users to a new folder; gateways may keep running",
     )
@@ -44,7 +44,7 @@ export function addBackup(line: Command, machine: Machine, examples: (...lines: 
     .action((folder: string, _, command: Command) =>
       runBackup(readDeployment(command, machine), folder, readProfile(command, machine)),
     );
-  addPlace(addSettings(line.command("restore <folder>"), ["streamReplicas"]))
+  addPlace(addSettings(line.command("restore <folder>"), ["streamReplicas"]), { coversAll: true })
     .description("restore a backup into an empty NATS account or data folder, before any gateway starts there")
     .addHelpText(
       "after",

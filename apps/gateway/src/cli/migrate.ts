@@ -41,7 +41,7 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
         `${URL_VARIABLE}=https://… amqp-gateway migrate --run`,
       ),
     );
-  addPlace(command, { vhostDefault: "all virtual hosts" }).action(async (given: string | undefined) => {
+  addPlace(command, { coversAll: true }).action(async (given: string | undefined) => {
     const url = given ?? machine.env[URL_VARIABLE];
     if (!url)
       throw new BootError("missing required argument 'url'", `name RabbitMQ's management URL, or set ${URL_VARIABLE}`);

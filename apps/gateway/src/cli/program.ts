@@ -174,7 +174,7 @@ function addTopology(line: Command): void {
 
 function addDefinitions(line: Command): void {
   const group = line.command("definitions").description("export and import RabbitMQ's definitions file");
-  addPlace(group.command("export [file]").option("--secrets", "include the passwords of shovels"))
+  addPlace(group.command("export [file]").option("--secrets", "include the passwords of shovels"), { coversAll: true })
     .description("write the definitions of all virtual hosts or of --vhost, to standard output without a file")
     .addHelpText("after", examples("amqp-gateway definitions export definitions.json"))
     .action((file: string | undefined, { vhost, secrets }: Vhost & { readonly secrets?: true }, command: Command) =>

@@ -61,9 +61,10 @@ const CONNECTION_SETTINGS: readonly SettingName[] = [
 /** How long NATS and the gateways may take to answer. */
 export const COMMAND_TIMEOUT_MS = 5_000;
 
-/** Adds the options by which a command finds the broker, at the end of its help. `vhostDefault` replaces `/` in that help. */
-export function addPlace(command: Command, { vhostDefault }: { readonly vhostDefault?: string } = {}): Command {
-  const vhost = new Option("--vhost <NAME>", "virtual host, organization or NATS account").default("/", vhostDefault);
+/** Adds the options by which a command finds the broker, at the end of its help. `coversAll`: without `--vhost`, it covers every virtual host. */
+export function addPlace(command: Command, { coversAll }: { readonly coversAll?: boolean } = {}): Command {
+  const shown = coversAll ? "all virtual hosts" : undefined;
+  const vhost = new Option("--vhost <NAME>", "virtual host, organization or NATS account").default("/", shown);
   return addSettings(command, CONNECTION_SETTINGS).addOption(vhost);
 }
 

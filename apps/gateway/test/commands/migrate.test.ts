@@ -72,7 +72,11 @@ it("moves the selected queues, one with consumers only by --force, and imports n
   expect(await target.drain("jobs-busy")).toBe("bc");
 });
 
-it("the help says that a migration covers all virtual hosts by default", () => {
-  const command = program().commands.find((each) => each.name() === "migrate");
-  expect(command?.helpInformation().replace(/\s+/g, " ")).toContain("(default: all virtual hosts)");
-});
+it.for(["migrate", "backup", "restore", "export"])(
+  "the help says that %s covers all virtual hosts by default",
+  (name) => {
+    const commands = program().commands.flatMap((each) => [each, ...each.commands]);
+    const command = commands.find((each) => each.name() === name);
+    expect(command?.helpInformation().replace(/\s+/g, " ")).toContain("(default: all virtual hosts)");
+  },
+);
