@@ -61,7 +61,8 @@ export class Transactor {
       client: { mechanism: "PLAIN", response: Buffer.from(`\0${user}\0${password}`) },
       wake: () => setImmediate(() => this.#turn()),
     });
-    this.#socket = connect(port, "127.0.0.1");
+    // Without `noDelay`, the second frame of a turn can wait 40 ms for the first one's acknowledgement.
+    this.#socket = connect({ port, host: "127.0.0.1", noDelay: true });
     this.#over = new Promise((_, reject) => {
       this.#socket.on("close", () => reject(new Error("the connection is over")));
     });
