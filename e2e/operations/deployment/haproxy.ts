@@ -4,8 +4,8 @@ import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findFreePort } from "@amqp/broker/internal";
 import { expect } from "vitest";
+import { freePort } from "../../harness/free-ports.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../harness/script.ts";
 
@@ -19,7 +19,7 @@ export function missingHaproxy(): string | undefined {
 
 /** Starts it with these lines about its servers; returns the port for clients. */
 export async function startHaproxy(lines: readonly string[]): Promise<number> {
-  const port = await findFreePort("127.0.0.1");
+  const port = await freePort();
   const timeouts = ["connect 5s", "client 1m", "server 1m"].map((each) => `timeout ${each}`);
   const sections = ["defaults", ...timeouts, "listen amqp", "mode tcp", `bind 127.0.0.1:${port}`, ...lines];
   const file = join(temporaryFolder("haproxy"), "haproxy.cfg");

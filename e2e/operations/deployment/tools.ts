@@ -4,8 +4,8 @@ import { generateKeyPairSync } from "node:crypto";
 import { cpSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findFreePort } from "@amqp/broker/internal";
 import { vi } from "vitest";
+import { freePort } from "../../harness/free-ports.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 
@@ -38,11 +38,7 @@ export async function startKubernetes(): Promise<string> {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
     own(spawn(join(tools, name), args, { cwd: folder, stdio: "ignore" }));
   };
-  const [clients, peers, secure] = [
-    await findFreePort("127.0.0.1"),
-    await findFreePort("127.0.0.1"),
-    await findFreePort("127.0.0.1"),
-  ];
+  const [clients, peers, secure] = [await freePort(), await freePort(), await freePort()];
   const [etcd, peer] = [`http://127.0.0.1:${clients}`, `http://127.0.0.1:${peers}`];
   start("etcd", {
     "data-dir": "etcd",

@@ -2,11 +2,11 @@
 // /readyz. Clients that connect again, as their libraries do by themselves, lose nothing.
 // AMQP_UPGRADE_FROM names the `amqp-gateway.js` of a release for the old gateways, as `.ci/long` does. Otherwise they are this build too.
 import { setTimeout as sleep } from "node:timers/promises";
-import { findFreePort } from "@amqp/broker/internal";
 import { Connection } from "rabbitmq-client";
 import { afterAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish as publishText } from "../../harness/amqplib/logins.ts";
+import { freePort } from "../../harness/free-ports.ts";
 import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { ask } from "../../harness/ops.ts";
@@ -28,8 +28,8 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
   // The balancer knows the addresses of all four from the start, as it knows a service's names.
   const places = await Promise.all(
     Array.from({ length: 4 }, async () => ({
-      port: await findFreePort("127.0.0.1"),
-      ops: await findFreePort("127.0.0.1"),
+      port: await freePort(),
+      ops: await freePort(),
     })),
   );
   const start = async ({ port, ops }: (typeof places)[number], file: string = BIN): Promise<Gateway> => {

@@ -1,8 +1,9 @@
 // Health checks and metrics of a real gateway, while real clients do what is counted.
-import { findFreePort } from "@amqp/broker/internal";
+
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { connect as connectTo } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
+import { freePort } from "../../harness/free-ports.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
@@ -115,7 +116,7 @@ describe("the ops listener", () => {
 
   it("says that it starts, that it is ready, and what keeps it from serving", async () => {
     const nats = await startNats();
-    const port = await findFreePort("127.0.0.1");
+    const port = await freePort();
     process.kill(nats.pid, "SIGSTOP");
     const starting = startGateway({ env: { NATS_URL: nats.url }, args: ["--ops-port", `${port}`] });
     const state = async () => await ask(port, "/readyz").catch(() => undefined);
