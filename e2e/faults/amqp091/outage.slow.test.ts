@@ -12,7 +12,7 @@ import { isReference } from "../../harness/reference.ts";
 
 afterEach(releaseAll);
 
-/** Holds the leader's lease as a replica called `mute` that answers nobody; resolves to how it ends. */
+/** Holds the leader's lease as a gateway called `mute` that answers nobody; resolves to how it ends. */
 async function muteLeader(servers: string): Promise<() => Promise<void>> {
   const connection = await connect({ servers });
   const bucket = await openBucket(connection, { name: "amqp" });

@@ -15,7 +15,7 @@ import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { openChannel } from "../../harness/stage.ts";
-import { Fleet, publish, Taker } from "../replicas/fleet.ts";
+import { Fleet, publish, Taker } from "../gateways/fleet.ts";
 
 afterEach(releaseAll);
 
@@ -33,7 +33,7 @@ it.for([
   const fleet = await Fleet.start(2, env);
   const queues = [];
   for (const number of [0, 1]) {
-    const channel = await openChannel(`${fleet.replica(number).url}/${vhost}`);
+    const channel = await openChannel(`${fleet.gateway(number).url}/${vhost}`);
     for (const kind of ["exclusive", "autoDelete"]) {
       const { queue } = await channel.assertQueue(`${kind}${number}`, { [kind]: true });
       queues.push({ channel, queue, taker: await Taker.on(channel, queue) });
@@ -53,8 +53,8 @@ it.for([
       await expect.poll(() => taker.texts).toContain(step);
     }
   }
-  await fleet.replica(0).crash();
-  const survivor = await openChannel(`${fleet.replica(1).url}/${vhost}`);
+  await fleet.gateway(0).crash();
+  const survivor = await openChannel(`${fleet.gateway(1).url}/${vhost}`);
   const names = queues.map(({ queue }) => queue);
   const routes = () => Promise.all(names.map((queue) => publish(survivor, "", queue, queue)));
   await expect.poll(routes, { interval: 500 }).toEqual([false, false, true, true]);

@@ -5,8 +5,8 @@ import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { openNats } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
+import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, connectionString, entityFile, receiveOne } from "../../harness/servicebus/namespace.ts";
-import { openReplica } from "../../harness/servicebus/replica.ts";
 import { burst, channelOn, consume, gateway, logOf, server } from "../environments/site.ts";
 
 async function open(settings: Record<string, string> = {}) {
@@ -99,7 +99,7 @@ it("neither repeats nor shows the completed Service Bus messages that a mirror h
 
 it("keeps the markers of Service Bus namespaces beside a foreign one with a wildcard", async () => {
   const { url } = await server("");
-  const first = await openReplica(url, [{ Name: "jobs" }]);
+  const first = await openBusGateway(url, [{ Name: "jobs" }]);
   const neighbour = await openNats(url);
   onTestFinished(() => neighbour.close());
   await neighbour.stream.publish("amqp-sb.$namespace.*");
@@ -109,7 +109,7 @@ it("keeps the markers of Service Bus namespaces beside a foreign one with a wild
     callback: (_, request) => void filters.push(request.string()),
   });
   await neighbour.nats.flush();
-  await openReplica(url, [{ Name: "jobs" }]);
+  await openBusGateway(url, [{ Name: "jobs" }]);
   await neighbour.nats.flush();
   expect(filters.join()).not.toContain("*");
 });

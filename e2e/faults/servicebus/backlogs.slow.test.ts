@@ -5,15 +5,15 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { type BusGateway, openBusGateway, startBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, receiveOne } from "../../harness/servicebus/namespace.ts";
-import { openReplica, type Replica, startReplica } from "../../harness/servicebus/replica.ts";
 
 const BACKLOG_BYTES = 10_000_000;
 
 let nats: NatsServer;
-let first: Replica;
+let first: BusGateway;
 
-async function send({ administration }: Replica, path: string, count: number, bytes: number, brokerProperties = {}) {
+async function send({ administration }: BusGateway, path: string, count: number, bytes: number, brokerProperties = {}) {
   const message = { body: Buffer.alloc(bytes), brokerProperties, userProperties: new Map() };
   await Promise.all(Array.from({ length: count }, () => administration.messaging(path).send([message])));
 }
@@ -21,19 +21,19 @@ async function send({ administration }: Replica, path: string, count: number, by
 const tapOn = (url: string): Promise<NatsTap> => NatsTap.start(Number(new URL(url).port));
 
 /** The writes and requests to the stream of Service Bus that pass the tap during one send, including those of background work. */
-async function requestsOfSend(tap: NatsTap, replica: Replica, path: string): Promise<number> {
+async function requestsOfSend(tap: NatsTap, gateway: BusGateway, path: string): Promise<number> {
   let requests = 0;
   tap.intercept = ({ subject }) => {
     if (/^amqp-sb\.|AMQP_SB/.test(subject)) requests++;
     return false;
   };
-  await send(replica, path, 1, 5);
+  await send(gateway, path, 1, 5);
   return requests;
 }
 
 beforeAll(async () => {
   nats = await startNats();
-  first = await startReplica(nats.url);
+  first = await startBusGateway(nats.url);
   await first.administration.create("queue", "backlog", {});
   await send(first, "backlog", 200, BACKLOG_BYTES / 200);
 });
@@ -46,9 +46,9 @@ it("a queue with large and tiny messages reports its size, and takes sends below
   await first.administration.create("queue", "mixed", { MaxSizeInMegabytes: "4" });
   await send(first, "mixed", 100, 10_000);
   await send(first, "mixed", 400, 5);
-  for (const replica of [first, await openReplica(nats.url)]) {
-    await send(replica, "mixed", 1, 5);
-    expect((await replica.administration.counts("mixed")).size / 1_030_000).toBeCloseTo(1, 1);
+  for (const gateway of [first, await openBusGateway(nats.url)]) {
+    await send(gateway, "mixed", 1, 5);
+    expect((await gateway.administration.counts("mixed")).size / 1_030_000).toBeCloseTo(1, 1);
   }
 });
 
@@ -57,11 +57,11 @@ it("a topic has the size of its subscriptions, and a send does not ask for each"
   await administration.create("topic", "wide", { MaxSizeInMegabytes: "8" });
   for (let n = 0; n < 50; n++) await administration.create("subscription", `wide/Subscriptions/s${n}`, {});
   const tap = await tapOn(nats.url);
-  const replica = await openReplica(tap.url);
-  await send(replica, "wide", 2, 5_000);
+  const gateway = await openBusGateway(tap.url);
+  await send(gateway, "wide", 2, 5_000);
   expect.soft((await administration.counts("wide")).size / 500_000).toBeCloseTo(1, 1);
   await sleep(1_100);
-  const requests = await requestsOfSend(tap, replica, "wide");
+  const requests = await requestsOfSend(tap, gateway, "wide");
   // The copies themselves are 50.
   expect(requests).toBeGreaterThanOrEqual(50);
   expect(requests).toBeLessThan(100);
@@ -69,14 +69,14 @@ it("a topic has the size of its subscriptions, and a send does not ask for each"
 
 it("a gateway's first send waits for no measurement, and takes no more requests beside a backlog", async () => {
   const requestsOn = async (url: string): Promise<number> => {
-    const creator = await openReplica(url);
+    const creator = await openBusGateway(url);
     await creator.administration.create("topic", "small", { MaxSizeInMegabytes: "1" });
     for (let n = 0; n < 20; n++) await creator.administration.create("subscription", `small/Subscriptions/s${n}`, {});
     await send(creator, "small", 11, 5);
     const tap = await tapOn(url);
     // Each measurement begins with this request.
     tap.hold(/STREAM\.INFO/, "amqp-sb.*.m.>");
-    const requests = await requestsOfSend(tap, await openReplica(tap.url), "small");
+    const requests = await requestsOfSend(tap, await openBusGateway(tap.url), "small");
     tap.release();
     return requests;
   };
@@ -97,7 +97,7 @@ it("sessions take no consumers, and waiting for one reads nothing until a messag
   await expect.poll(() => requests.length).toBeGreaterThan(0);
   await sleep(2_000);
   expect.soft(requests.length).toBeLessThan(5);
-  const other = await openReplica(nats.url);
+  const other = await openBusGateway(nats.url);
   for (const MessageId of ["wakes the accept", "wakes the receiver"]) {
     const receiving = accepting.then(receiveOne);
     await send(other, "carts", 1, 5, { SessionId: "a", MessageId });
@@ -111,7 +111,7 @@ it("a new gateway counts and expires without reading the bodies of the backlog",
   await send(first, "expiring", 1, 5, { TimeToLive: 3_600 });
   await first.close();
   const tap = await tapOn(nats.url);
-  first = await startReplica(tap.url);
+  first = await startBusGateway(tap.url);
   expect((await first.administration.counts("backlog")).size / BACKLOG_BYTES).toBeCloseTo(1, 1);
   await send(first, "expiring", 1, 5, { TimeToLive: 1 });
   await expect.poll(async () => (await first.administration.counts("expiring")).active, { interval: 1_000 }).toBe(1);
@@ -138,7 +138,7 @@ it("a gateway serves before it has forwarded a backlog", async () => {
   await client.request("amqp-sb.source.m.active", "x", { timeout: 30_000 });
   const tap = await tapOn(nats.url);
   tap.hold(/MSG\.GET/, "amqp-sb.source.r.");
-  first = await startReplica(tap.url);
+  first = await startBusGateway(tap.url);
   tap.release();
   await expect.poll(async () => (await first.administration.counts("target")).active).toBe(1);
 });

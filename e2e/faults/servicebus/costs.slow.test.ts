@@ -4,9 +4,9 @@ import { openNats } from "../../harness/nats-client.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { NatsTap } from "../../harness/nats-tap.ts";
 import { until } from "../../harness/patience.ts";
+import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { putToken, tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, type entityFile, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
-import { openReplica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 const named = (length: number) => Array.from({ length }, (_, index) => ({ Name: `e${index}` }));
@@ -15,7 +15,7 @@ async function open(...file: Parameters<typeof entityFile>) {
   const nats = await startNats();
   onTestFinished(() => nats.stop());
   const tap = await NatsTap.start(nats.port);
-  const replica = await openReplica(tap.url, ...file);
+  const gateway = await openBusGateway(tap.url, ...file);
   const sent: string[] = [];
   tap.intercept = ({ command }) => sent.push(command) < 0;
   /** The matching requests during `work`. */
@@ -24,7 +24,7 @@ async function open(...file: Parameters<typeof entityFile>) {
     await work();
     return sent.filter((command) => pattern.test(command)).length;
   };
-  return { ...replica, nats, tap, sent, requestsOf, client: connect(replica.connection) };
+  return { ...gateway, nats, tap, sent, requestsOf, client: connect(gateway.connection) };
 }
 
 /** A session whose messages with the body `deferred` are deferred. */
@@ -44,7 +44,7 @@ async function openSession(bodies: readonly string[]) {
 
 it("a session's turn does not read each of its deferred messages", async () => {
   const { tap, sender, requestsOf } = await openSession(Array(200).fill("deferred"));
-  const client = connect((await openReplica(tap.url)).connection);
+  const client = connect((await openBusGateway(tap.url)).connection);
   const turn = (id?: string): Promise<number> =>
     requestsOf(/amqp-sb\.carts\.|MSG\.DELETE\.AMQP_SB/, async () => {
       await sender.sendMessages({ body: "new", sessionId: "a" });

@@ -3,8 +3,8 @@ import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, connectionString, entityFile, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
-import { openReplica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 afterAll(releaseAll);
@@ -16,8 +16,8 @@ it("a lock that expires after its gateway was killed counts as one failed delive
     Properties: { LockDuration: "PT10S", MaxDeliveryCount: Name === "poison" ? 1 : 10 },
   }));
   const dies = await startGateway({ env: { NATS_URL: url, AMQP_SERVICEBUS_CONFIG: entityFile(queues) } });
-  const bystander = await openReplica(url);
-  const { connection, administration } = await openReplica(url);
+  const bystander = await openBusGateway(url);
+  const { connection, administration } = await openBusGateway(url);
   const doomed = connect(connectionString(dies.port));
   const releasing = await Transactor.connect(bystander.port, putToken(bystander.port));
   for (const { Name } of queues) {
@@ -67,7 +67,7 @@ it("a lock survives the crash of the only gateway, and counts when it expires", 
   const locked = await receiving;
   await dies.kill("SIGKILL");
 
-  const { connection, administration } = await openReplica(url);
+  const { connection, administration } = await openBusGateway(url);
   const client = connect(connection);
   // Several sweeps for expired messages run during this wait.
   const again = await receiveOne(client.createReceiver("forgotten"));

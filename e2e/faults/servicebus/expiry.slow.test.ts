@@ -3,15 +3,15 @@ import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { expect, it } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
+import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect } from "../../harness/servicebus/namespace.ts";
-import { openReplica } from "../../harness/servicebus/replica.ts";
 
 const DEAD = { DeadLetteringOnMessageExpiration: "true", LockDuration: "PT5M" };
 const SHORT = { timeToLive: 1 };
 
 it("dead-letters, forwards or drops each once, and leaves locked and deferred messages alone", async () => {
   const { url } = await startNats();
-  const [one, other] = [await openReplica(url), await openReplica(url)];
+  const [one, other] = [await openBusGateway(url), await openBusGateway(url)];
   const { administration } = one;
   const queues = {
     // As in Azure, a forwarded message keeps its time to live. It expires again here, and is kept as a dead letter.
@@ -68,7 +68,7 @@ it("dead-letters, forwards or drops each once, and leaves locked and deferred me
 });
 
 it("makes room in a topic whose subscription nobody reads, before a sender is refused", async () => {
-  const { administration, connection } = await openReplica((await startNats()).url);
+  const { administration, connection } = await openBusGateway((await startNats()).url);
   await administration.create("topic", "full", { MaxSizeInMegabytes: "1" });
   await administration.create("subscription", "full/Subscriptions/unread", {});
   const client = connect(connection);

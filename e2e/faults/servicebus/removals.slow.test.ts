@@ -4,13 +4,13 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { startNats } from "../../harness/nats-server.ts";
 import { NatsTap } from "../../harness/nats-tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
+import { type BusGateway, startBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
-import { type Replica, startReplica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 let taps: readonly [NatsTap, NatsTap];
-let holder: Replica;
-let operator: Replica;
+let holder: BusGateway;
+let operator: BusGateway;
 let sessions = 0;
 
 beforeAll(async () => {
@@ -22,10 +22,10 @@ beforeAll(async () => {
     { Name: "carts", Properties: { RequiresSession: true } },
   ];
   taps = [await NatsTap.start(port), await NatsTap.start(port)];
-  [holder, operator] = [await startReplica(taps[0].url, queues), await startReplica(taps[1].url, queues)];
+  [holder, operator] = [await startBusGateway(taps[0].url, queues), await startBusGateway(taps[1].url, queues)];
 });
 afterAll(async () => {
-  for (const replica of [holder, operator]) await replica.close();
+  for (const gateway of [holder, operator]) await gateway.close();
   await releaseAll();
 });
 

@@ -6,8 +6,8 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
-import { openReplica } from "../../harness/servicebus/replica.ts";
 
 const MALFORMED = ["hello", "", "null", "[]", '{"error":null}', '{"from":1}', '{"path":"work"}'];
 
@@ -43,7 +43,7 @@ it("malformed announcements, replies and records neither stop a gateway nor prev
 
 it("deleted entities, rules, messages and replaced session state stay deleted when NATS rebuilds its index", async () => {
   const server = await startNats();
-  const { administration, connection, close } = await openReplica(server.url);
+  const { administration, connection, close } = await openBusGateway(server.url);
   const client = connect(connection);
   const fillBlock = async (): Promise<void> => {
     for (let n = 0; n < 10; n++) await client.createSender("filler").sendMessages({ body: Buffer.alloc(900_000) });

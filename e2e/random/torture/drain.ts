@@ -19,7 +19,7 @@ import type { Random } from "./random.ts";
 import { RELAYED_QUEUES, relayOf } from "./relays.ts";
 import { EXCHANGES, MAX_PRIORITY, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
 
-/** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead replica's 15 s. */
+/** What was in nobody's hands comes again within this: HIP-1326 as this project reads it, a dead gateway's 15 s. */
 const HEALED = 20_000;
 const REQUEUED = 15_000;
 const DRAIN_CONCURRENCY = 32;

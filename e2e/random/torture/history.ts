@@ -157,9 +157,9 @@ export interface StorageFailure extends StorageLoss {
 export interface Leftovers {
   readonly messages: number;
   readonly consumers: readonly string[];
-  /** Keys of the bucket that are no lease of a live replica and not the fleet's. */
+  /** Keys of the bucket that are no lease of a live gateway and not the fleet's. */
   readonly keys: readonly string[];
-  /** Leases of replicas, and how many live. */
+  /** Leases of gateways, and how many live. */
   readonly leases: number;
   readonly live: number;
 }

@@ -1,8 +1,8 @@
-// Receiving links on exchanges: two replicas, rhea with the sources that JMS clients send, messages of AMQP 0-9-1.
+// Receiving links on exchanges: two gateways, rhea with the sources that JMS clients send, messages of AMQP 0-9-1.
 import type { ConfirmChannel } from "amqplib";
 import { type Connection, filter as filters, types } from "rhea";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { Fleet, publish } from "../../faults/replicas/fleet.ts";
+import { Fleet, publish } from "../../faults/gateways/fleet.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, type Received, send } from "../../harness/rhea/links.ts";
@@ -22,9 +22,9 @@ afterEach(async () => {
 });
 afterAll(releaseAll);
 
-/** A connection to a replica, by a client that calls itself so. */
-function connect(replica: number, container = "client"): Promise<Connection> {
-  return connectTo(fleet.replica(replica).port, { container_id: container });
+/** A connection to a gateway, by a client that calls itself so. */
+function connect(gateway: number, container = "client"): Promise<Connection> {
+  return connectTo(fleet.gateway(gateway).port, { container_id: container });
 }
 
 interface Wanted {

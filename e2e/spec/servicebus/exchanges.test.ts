@@ -1,25 +1,25 @@
-// A topic takes what AMQP 0-9-1 publishes to the exchange of its name, on any replica, and gives it to subscriptions by their rules.
+// A topic takes what AMQP 0-9-1 publishes to the exchange of its name, on any gateway, and gives it to subscriptions by their rules.
 import type { ServiceBusReceivedMessage, ServiceBusReceiverOptions } from "@azure/service-bus";
 import { type ConfirmChannel, connect as dial, type Options } from "amqplib";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { type NatsServer, startNats } from "../../harness/nats-server.ts";
 import { PATIENCE } from "../../harness/patience.ts";
+import { type BusGateway, openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect } from "../../harness/servicebus/namespace.ts";
-import { openReplica, type Replica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 let nats: NatsServer;
-let one: Replica;
-let other: Replica;
+let one: BusGateway;
+let other: BusGateway;
 
 beforeAll(async () => {
   nats = await startNats();
 });
 beforeEach(async () => {
-  [one, other] = [await openReplica(nats.url), await openReplica(nats.url)];
+  [one, other] = [await openBusGateway(nats.url), await openBusGateway(nats.url)];
 });
 
-async function open({ port }: Pick<Replica, "port">): Promise<ConfirmChannel> {
+async function open({ port }: Pick<BusGateway, "port">): Promise<ConfirmChannel> {
   const connection = await dial(`amqp://127.0.0.1:${port}`);
   connection.on("error", () => undefined);
   onTestFinished(() => connection.close().catch(() => undefined));
@@ -27,7 +27,7 @@ async function open({ port }: Pick<Replica, "port">): Promise<ConfirmChannel> {
 }
 
 async function received(
-  { connection }: Replica,
+  { connection }: BusGateway,
   topic: string,
   subscription: string,
   count: number,
@@ -139,7 +139,7 @@ describe("a confirmed message", () => {
       Properties: { FilterType: "Sql", SqlFilter: { SqlExpression: "1=1" }, Action },
     }));
     const topics = [{ Name: "many", Subscriptions: [{ Name: "all", Rules }] }];
-    const { administration, connection, port } = await openReplica(nats.url, [], topics);
+    const { administration, connection, port } = await openBusGateway(nats.url, [], topics);
     const channel = await open({ port });
     await channel.assertExchange("many", "fanout");
     channel.publish("many", "", Buffer.from("x"));

@@ -8,8 +8,8 @@ import { startNats } from "../../harness/nats-server.ts";
 import { until } from "../../harness/patience.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
+import { type BusGateway, openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, putToken } from "../../harness/servicebus/namespace.ts";
-import { openReplica, type Replica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 let url: string;
@@ -17,23 +17,23 @@ beforeAll(async () => {
   ({ url } = await startNats());
 });
 
-function connectJms({ port }: Replica): Promise<Connection> {
+function connectJms({ port }: BusGateway): Promise<Connection> {
   const properties = { "com.microsoft:is-client-provider": true };
   return connectTo(port, { username: "RootManageSharedAccessKey", password: "SAS_KEY_VALUE", properties });
 }
 
 it("competing selectors get each of their messages once, and leave the others uncounted", async () => {
-  const replicas = [await openReplica(url), await openReplica(url)] as const;
-  const [one, other] = [await connectJms(replicas[0]), await connectJms(replicas[1])];
+  const gateways = [await openBusGateway(url), await openBusGateway(url)] as const;
+  const [one, other] = [await connectJms(gateways[0]), await connectJms(gateways[1])];
   const select = (connection: Connection, selector?: string) =>
     openReceiver(connection, { ...consumerOf("mixed", "queue", selector), credit_window: 10 });
   await expect(select(one, "kind =")).rejects.toMatchObject({ condition: "amqp:invalid-field" });
   const links = [await select(one, "kind = 0"), await select(other, "kind = 0"), await select(other, "kind = 1")];
   const numbers = Array.from({ length: 120 }, (_, n) => n);
-  await connect(replicas[0].connection)
+  await connect(gateways[0].connection)
     .createSender("mixed")
     .sendMessages(numbers.map((n) => ({ body: `${n}`, bodyType: "value", applicationProperties: { kind: n % 3 } })));
-  await until(async () => (await replicas[0].administration.counts("mixed")).active === 40);
+  await until(async () => (await gateways[0].administration.counts("mixed")).active === 40);
   const rest = await select(one);
   await until(() => rest.texts.length === 40);
   for (const [kind, group] of [links.slice(0, 2), links.slice(2), [rest]].entries()) {
@@ -44,9 +44,9 @@ it("competing selectors get each of their messages once, and leave the others un
 });
 
 it("a commit stores nothing for an entity that was deleted since the send", async () => {
-  const replica = await openReplica(url);
-  const { administration, port } = replica;
-  const keeper = (await connectJms(replica)).open_sender({
+  const gateway = await openBusGateway(url);
+  const { administration, port } = gateway;
+  const keeper = (await connectJms(gateway)).open_sender({
     target: { dynamic: true, capabilities: ["temporary-queue"] } as TargetTerminusOptions,
   });
   await once(keeper, "sender_open");

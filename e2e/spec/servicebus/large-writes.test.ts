@@ -2,8 +2,8 @@
 import { encodeMessage } from "@amqp/codec10";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";
+import { type BusGateway, startBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
-import { type Replica, startReplica } from "../../harness/servicebus/replica.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n);
@@ -16,8 +16,8 @@ const COPYING_RULES = range(105).map((n) => ({
   Properties: { FilterType: "Sql", SqlFilter: { SqlExpression: "1=1" }, Action: { SqlExpression: `SET n = ${n}` } },
 }));
 
-let one: Replica;
-let other: Replica;
+let one: BusGateway;
+let other: BusGateway;
 
 beforeAll(async () => {
   const { url } = await startNats();
@@ -30,7 +30,7 @@ beforeAll(async () => {
       ...["wide", "letters"].map((Name) => ({ Name, Subscriptions: subscriptions(10, { Rules: COPYING_RULES }) })),
     ],
   ] as const;
-  [one, other] = [await startReplica(url, ...file), await startReplica(url, ...file)];
+  [one, other] = [await startBusGateway(url, ...file), await startBusGateway(url, ...file)];
   return () => Promise.all([one.close(), other.close()]);
 });
 

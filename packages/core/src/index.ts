@@ -1,5 +1,7 @@
 /** `@amqp/core`: virtual hosts, and the parts that compose one. Any release may change these exports. */
 
+export { PROFILE_NAMES, uniqueId } from "./gateways/gateway-lease.ts";
+export { TenantLeases } from "./gateways/tenant-leases.ts";
 export { Health, JetStreamListeners } from "./host/health.ts";
 export { LocalVirtualHost, type LocalVirtualHostOptions } from "./host/local-virtual-host.ts";
 export { Clients } from "./monitoring/clients.ts";
@@ -14,8 +16,6 @@ export { QueueTraffic } from "./queue/client/traffic.ts";
 export { SYSTEM_CLOCK } from "./queue/clock.ts";
 export { RenewalPace } from "./queue/renewal-pace.ts";
 export { Sorter } from "./reader/sorter.ts";
-export { PROFILE_NAMES, uniqueId } from "./replicas/replica-lease.ts";
-export { TenantLeases } from "./replicas/tenant-leases.ts";
 export type { Keep } from "./retention/trim-pace.ts";
 export { isCheckpointSubject } from "./storage/checkpoints.ts";
 export { HeaderScan } from "./storage/header-scan.ts";

@@ -1,4 +1,4 @@
-/** A bucket whose watch is late: what a replica's mirror lags behind the log, for tests alone. */
+/** A bucket whose watch is late: what a gateway's mirror lags behind the log, for tests alone. */
 import type { Bucket, BucketListener, Entry, Watch } from "@amqp/topology";
 
 /**

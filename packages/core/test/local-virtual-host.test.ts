@@ -58,7 +58,7 @@ describe("queues", () => {
     expect(answers.filter((answer) => "code" in answer)).toHaveLength(10);
   });
 
-  test("one that is deleted while it is declared again on another replica is declared anew", async () => {
+  test("one that is deleted while it is declared again on another gateway is declared anew", async () => {
     let deletions = 0;
     const other = await openRig(server.url, {
       rpc: (rpc) => ({

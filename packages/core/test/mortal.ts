@@ -1,5 +1,5 @@
 /**
- * A replica that dies after its n-th write reached NATS: what it asks after that is never answered; or one that is
+ * A gateway that dies after its n-th write reached NATS: what it asks after that is never answered; or one that is
  * cut off there for a while, and then hears every answer at once.
  */
 import type { Bucket } from "@amqp/topology";

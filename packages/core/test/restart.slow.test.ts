@@ -25,7 +25,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-/** Delivers at one replica, whose client has no room for more; the last of it JetStream has forgotten after this. */
+/** Delivers at one gateway, whose client has no room for more; the last of it JetStream has forgotten after this. */
 async function deliverAndCrash(
   touched: boolean,
   whileAway?: () => Promise<void>,
@@ -82,7 +82,7 @@ test.each([
   expect((await getAll(other, session)).map(({ body }) => Buffer.from(body).toString())).toEqual(["next"]);
 });
 
-test("a consumer that comes during the outage, to a replica that never used the queue, gets flagged messages only", async () => {
+test("a consumer that comes during the outage, to a gateway that never used the queue, gets flagged messages only", async () => {
   const other = (rigs[2] as Rig).broker;
   let subscribing: Promise<Taker> | undefined;
   const [taker] = await deliverAndCrash(false, async () => {

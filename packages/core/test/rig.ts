@@ -3,6 +3,7 @@
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { checkLogged } from "../../../e2e/harness/fake.ts";
+import type { GatewayRpc } from "../src/gateways/rpc.ts";
 import { Health } from "../src/host/health.ts";
 import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
 import type { Log } from "../src/logger.ts";
@@ -14,7 +15,6 @@ import type { JetStream, TrimmedStream } from "../src/ports/jetstream.ts";
 import type { Delivery } from "../src/ports/message.ts";
 import type { Client, ExchangeSpec, QueueSpec, Subscription } from "../src/ports/virtual-host.ts";
 import { isRefusal } from "../src/refusals.ts";
-import type { ReplicaRpc } from "../src/replicas/rpc.ts";
 import type { Keep } from "../src/retention/trim-pace.ts";
 import { silentCodec } from "./codec.ts";
 
@@ -42,7 +42,7 @@ export interface Between {
   trims?(stream: TrimmedStream): TrimmedStream;
   readonly keep?: Keep;
   bucket?(bucket: Bucket): Bucket;
-  rpc?(rpc: ReplicaRpc): ReplicaRpc;
+  rpc?(rpc: GatewayRpc): GatewayRpc;
 }
 
 export async function openRig(url: string, between: Between = {}): Promise<Rig> {

@@ -1,4 +1,4 @@
-/** Transactions on a real NATS server: all or nothing, also where the acknowledgements are lost with the replica. */
+/** Transactions on a real NATS server: all or nothing, also where the acknowledgements are lost with the gateway. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import type { JetStream } from "../src/ports/jetstream.ts";
@@ -60,7 +60,7 @@ describe("a transaction", () => {
     await rig.close();
   });
 
-  it("holds where its replica dies before NATS has the acknowledgements", async () => {
+  it("holds where its gateway dies before NATS has the acknowledgements", async () => {
     const other = await openRig(server.url);
     isMute = true;
     await moveTwo();

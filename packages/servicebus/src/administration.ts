@@ -1,5 +1,5 @@
 // The port by which entities are administered while the gateway runs: what Azure's administration API does, without its HTTP and
-// XML. All replicas see a change at once, and links that are open follow it.
+// XML. All gateways see a change at once, and links that are open follow it.
 
 import { REQUESTED } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
@@ -466,7 +466,7 @@ export class Administration implements ServiceBusAdministration {
     throw new AdministrationError("invalid", `MaxMessageSizeInKilobytes must be at most ${most}`);
   }
 
-  /** Another replica may have made the entities to which it forwards a moment ago. */
+  /** Another gateway may have made the entities to which it forwards a moment ago. */
   async #checkTargets(record: EntityRecord): Promise<void> {
     const { records } = this.#shared;
     const { forwardTo, forwardDeadLettersTo } = readOptions(record);

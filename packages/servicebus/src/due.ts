@@ -1,5 +1,5 @@
 // Forwards the messages that arrive for an entity which keeps none (a topic, or a forwarding queue): scheduled messages that are
-// due, and those that other NATS clients write there. One consumer serves all entities and replicas. It is read ahead, and the
+// due, and those that other NATS clients write there. One consumer serves all entities and gateways. It is read ahead, and the
 // entities take turns, so that the backlog of one does not delay the others.
 
 import type { Log, Pull } from "@amqp/core/ports";
@@ -16,7 +16,7 @@ import { routed, type Target } from "./queue/target.ts";
 
 const CONSUMER = "$due";
 const CONTESTED_TEXT = "another gateway has received the same message";
-/** How long a replica may take for a message before another replica receives it. */
+/** How long a gateway may take for a message before another gateway receives it. */
 const ACK_WAIT_MS = 30_000;
 const MAX_PULL_MESSAGES = 1_000;
 /** Waiting messages are kept without their bodies. */
@@ -179,7 +179,7 @@ export class DueMessages implements DeliverySink {
     if (target === undefined) return undefined;
     if (record?.state === "moved") return [];
     if (this.#backlog.isInUse && (await this.#joinsBacklog(due, target))) return undefined;
-    // The intent fences the batch of a replica that received the message earlier: see records.ts.
+    // The intent fences the batch of a gateway that received the message earlier: see records.ts.
     const intent = await this.#records.writeIntent(sequence, 0, record, {});
     if (intent === undefined) throw new Error(CONTESTED_TEXT);
     const stored = await this.#store.getOrProveGone(sequence);

@@ -1,5 +1,5 @@
-// Uses a message lock by its token, on any replica. The replica that holds the lock carries out the request. If none holds it,
-// because that replica has ended, the asking one adopts the lock.
+// Uses a message lock by its token, on any gateway. The gateway that holds the lock carries out the request. If none holds it,
+// because that gateway has ended, the asking one adopts the lock.
 import { ACCEPTED, decodeValue, encodeValue, type Outcome, toComposite, toDescribed } from "@amqp/codec10";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { LockRequest } from "./nats/announcements.ts";
@@ -14,7 +14,7 @@ export function toAction(outcome: Outcome): Pick<LockRequest, "action" | "outcom
 }
 
 /**
- * Resolves to the lock if this replica has it now, to true if another replica has carried out the request, and to false if the lock
+ * Resolves to the lock if this gateway has it now, to true if another gateway has carried out the request, and to false if the lock
  * was lost. @throws JetStreamError if that is unknown
  */
 export async function findOrRelay(
@@ -26,7 +26,7 @@ export async function findOrRelay(
   if (queue === undefined || sessions !== undefined) return false;
   const held = queue.find(tokenOf(request));
   if (held !== undefined) return held;
-  // A replica that has missed the request during its reconnect may be back in time to prevent the adoption.
+  // A gateway that has missed the request during its reconnect may be back in time to prevent the adoption.
   for (let attempt = 0; attempt < 2; attempt++) {
     const isDone = await store.relay(request);
     if (isDone === true && request.action !== "hand-over") return true;
@@ -37,7 +37,7 @@ export async function findOrRelay(
   return false;
 }
 
-/** Answers another replica; false if this one does not hold the lock. */
+/** Answers another gateway; false if this one does not hold the lock. */
 export async function settleHere(entities: Entities, request: LockRequest): Promise<boolean> {
   const held = entities.find(request.path)?.queue?.find(tokenOf(request));
   if (held !== undefined) held.hasMoved = true;

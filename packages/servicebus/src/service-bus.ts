@@ -14,9 +14,9 @@
 //   operations/       the operations of $management
 //   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients
-//   lock-requests.ts  a lock that another replica holds, or held
+//   lock-requests.ts  a lock that another gateway holds, or held
 //   sending.ts        from a client's messages to the copies to store; tier.ts refuses what Azure's Standard tier refuses
-//   queue/            a queue, subscription or dead-letter queue on this replica
+//   queue/            a queue, subscription or dead-letter queue on this gateway
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts, lock-leases.ts)
 //     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
 //     forwarding.ts     auto-forwarding, and recovery of skipped messages

@@ -21,7 +21,7 @@ export type ParsedKey =
   | { readonly kind: "binding"; readonly queue: string; readonly exchange: string; readonly key: string }
   | { readonly kind: "fleet" | "leader" };
 
-/** The key that says whether the last stop of the replicas was a clean one. */
+/** The key that says whether the last stop of the gateways was a clean one. */
 export const FLEET_KEY = "fleet";
 
 /** The key of the leader's lease: whoever holds it makes every change of the topology. */
@@ -58,12 +58,12 @@ export function bindingKey(place: BindingPlace): string {
   return place.arguments === "" ? plain : `${plain}.${hashOf(place.arguments)}`;
 }
 
-/** The key of a replica's presence lease: `r.<replica>`. */
-export function replicaKey(replica: string): string {
-  return `r.${word(replica)}`;
+/** The key of a gateway's presence lease: `r.<gateway>`. */
+export function replicaKey(gateway: string): string {
+  return `r.${word(gateway)}`;
 }
 
-/** Parses a key; undefined for one that this version does not know (a newer replica's, or a foreign one). */
+/** Parses a key; undefined for one that this version does not know (a newer gateway's, or a foreign one). */
 export function parseKey(key: string): ParsedKey | undefined {
   if (key === FLEET_KEY) return { kind: "fleet" };
   if (key === LEADER_KEY) return { kind: "leader" };
@@ -77,7 +77,7 @@ export function parseKey(key: string): ParsedKey | undefined {
     case "r":
       return second === undefined ? { kind: "replica", name: first } : undefined;
     case "o":
-      // A key of a tenant's namespace. Only its replica leases are parsed here.
+      // A key of a tenant's namespace. Only its gateway leases are parsed here.
       return second === "r" && third !== undefined ? { kind: "tenant-replica", name: third } : undefined;
     case "b":
       if (second === undefined || third?.startsWith("k") !== true) return undefined;

@@ -1,7 +1,7 @@
 /**
  * A lease: a key of the bucket that belongs to this process for as long as it keeps renewing it, and expires by itself.
  *
- * Leases mark a replica as alive (its exclusive queues live as long) and elect the leader. A lease that has lapsed is never
+ * Leases mark a gateway as alive (its exclusive queues live as long) and elect the leader. A lease that has lapsed is never
  * renewed, so two processes never hold one key.
  *
  * States: held → lapsed (its time was up, or another process wrote the key), or held → released.

@@ -1,7 +1,7 @@
 /**
  * Catching up with the bucket as it is now, shared by all callers of one tick. Needed before every negative answer.
  *
- * Each caller is answered by a request that was sent after its call: otherwise a change that another replica has already
+ * Each caller is answered by a request that was sent after its call: otherwise a change that another gateway has already
  * confirmed could still be missing here.
  */
 import { ELECTION_TIMEOUT_MS } from "@amqp/jetstream";

@@ -1,5 +1,5 @@
 /**
- * The time for which something exists, such as a replica or a watch, with the timers that belong to it. No timer starts or fires after
+ * The time for which something exists, such as a gateway or a watch, with the timers that belong to it. No timer starts or fires after
  * the end, and none keeps the process alive.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Workers: several processes that share the port (node:cluster), each an ordinary replica on one NATS system. This is the
+ * Workers: several processes that share the port (node:cluster), each an ordinary gateway on one NATS system. This is the
  * parent's side: it starts the workers (worker.ts), replaces a dead one after a growing delay, and stops them.
  *
  *     starting ──serving──► serving ──exited──► waiting ──delay over──► starting      stop(): from each ──► stopped

@@ -1,6 +1,6 @@
-// The laws of exclusive queues: nobody but the owner's connection uses one while that lives, on any replica; and it goes
+// The laws of exclusive queues: nobody but the owner's connection uses one while that lives, on any gateway; and it goes
 // with it: within a second of the socket's end where nothing else happens, within 15 s where a gateway died, later only
-// by what NATS was away. A replica that lost its lease (killed, stopped, or NATS away) may lose what its
+// by what NATS was away. A gateway that lost its lease (killed, stopped, or NATS away) may lose what its
 // connections own; even then nobody else may use it, but declare it anew.
 import type { Fault, History, Operation, Ownership } from "../history.ts";
 import { isOfNats, LEASE } from "./lives.ts";

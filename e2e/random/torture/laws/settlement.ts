@@ -112,7 +112,7 @@ export function nothingIsLeft({ leftovers }: History): Violation[] {
   if (messages > 0) violations.push({ law, text: `the stream holds ${messages} messages that nobody wants` });
   if (consumers.length > 0) violations.push({ law, text: `consumers of no queue: ${consumers.join(", ")}` });
   if (keys.length > 0) violations.push({ law, text: `keys of nothing: ${keys.join(", ")}` });
-  if (leases !== live) violations.push({ law, text: `${leases} leases of ${live} live replicas` });
+  if (leases !== live) violations.push({ law, text: `${leases} leases of ${live} live gateways` });
   return violations;
 }
 

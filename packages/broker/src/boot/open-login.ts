@@ -1,5 +1,5 @@
 /**
- * Opens a virtual host for one NATS login. It shares its process's replica, and publishes over the login's own connection. The
+ * Opens a virtual host for one NATS login. It shares its process's gateway, and publishes over the login's own connection. The
  * gateway's login pulls and acknowledges, after NATS has confirmed that this one may.
  */
 

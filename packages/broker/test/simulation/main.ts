@@ -1,4 +1,4 @@
-// Whole replicas on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario PATTERN] [--plant NAME] [--servicebus]
+// Whole gateways on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario PATTERN] [--plant NAME] [--servicebus]
 import { parseArgs } from "node:util";
 import { PLANTED } from "./planted.ts";
 import { PLANTED_IN_SERVICE_BUS } from "./servicebus/planted.ts";

@@ -1,10 +1,10 @@
 // Scenarios for a queue's owner, its takeover and its sessions. A name with a colon begins with its fault in planted-owner.ts.
 
 import { deepStrictEqual, ok, rejects } from "node:assert";
-import { DeadReplicas } from "../../../core/src/leader/dead-replicas.ts";
+import { Crashes } from "../../../core/src/gateways/crashes.ts";
+import { DeadGateways } from "../../../core/src/leader/dead-gateways.ts";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { LocalQueues } from "../../../core/src/queue/local-queues.ts";
-import { Crashes } from "../../../core/src/replicas/crashes.ts";
 import { Client, type Received } from "./client.ts";
 import { prepare } from "./prepare.ts";
 import type { Gateway } from "./site.ts";
@@ -39,7 +39,7 @@ async function atMoments(open: Prepare, script: (prepared: Prepared, momentMs: n
   }
 }
 
-/** Makes the client's gateway the owner of the queue, and returns that replica's internal state. */
+/** Makes the client's gateway the owner of the queue, and returns that gateway's internal state. */
 async function own(client: Client) {
   const { of } = LocalQueues.prototype;
   const used: LocalQueues[] = [];
@@ -333,8 +333,8 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     await sleep(1_000);
     await client.get("work");
     follower.kill();
-    const { flagAll } = DeadReplicas.prototype;
-    DeadReplicas.prototype.flagAll = () => Promise.resolve();
+    const { flagAll } = DeadGateways.prototype;
+    DeadGateways.prototype.flagAll = () => Promise.resolve();
     try {
       await site.nats.restart(50, /* isKilled */ true);
       // The new gateway starts before or after the killed one's lease has expired.
@@ -342,7 +342,7 @@ export const OWNER_RULES: Readonly<Scenarios> = {
       await site.start();
       await leader.stop();
     } finally {
-      DeadReplicas.prototype.flagAll = flagAll;
+      DeadGateways.prototype.flagAll = flagAll;
     }
     await sleep(5_000);
     deepStrictEqual(await remaining(), "0!");

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { simulate } from "./launch.ts";
 
-it("whole replicas keep every law with 30 seeds, and leave no timer", async () => {
+it("whole gateways keep every law with 30 seeds, and leave no timer", async () => {
   expect(await simulate("1", "30")).toBe("0 of 30 runs failed\n");
 });
 

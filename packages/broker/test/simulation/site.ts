@@ -1,7 +1,7 @@
-// Starts, stops, freezes and kills whole replicas, and keeps the record of one run.
+// Starts, stops, freezes and kills whole gateways, and keeps the record of one run.
 import { emptyHistory, type Fault, type History } from "../../../../e2e/random/torture/history.ts";
 import type { Disturbance } from "../../../../e2e/random/torture/laws/conservation.ts";
-import { newBudgets } from "../../../core/src/host/replica.ts";
+import { newBudgets } from "../../../core/src/host/local-gateway.ts";
 import { Sorter } from "../../../core/src/reader/sorter.ts";
 import { HeaderScan } from "../../../core/src/storage/header-scan.ts";
 import { type Namespace, toNamespace } from "../../../core/src/storage/namespace.ts";
@@ -136,7 +136,7 @@ export class Gateway {
     void this.#loseConnections();
   }
 
-  /** Resolves to the timers that the closed replicas have left, if the process lives on for that long. */
+  /** Resolves to the timers that the closed gateways have left, if the process lives on for that long. */
   async stop(lingerMs = 0) {
     this.#isStopping = true;
     await this.#site.during("gateway-restart", this.number, async () => {

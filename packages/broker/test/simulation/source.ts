@@ -50,7 +50,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "util/alarms.ts": { watches: [] },
   "stream/space.ts": { refusing: [] },
   "connection/peers.ts": { watches: [] },
-  "replicas/serving-time.ts": { MAX_SPANS: [2] },
+  "gateways/serving-time.ts": { MAX_SPANS: [2] },
   "leader/exclusion.ts": { MAX_GAPS: [1] },
   "leader/queue-lifecycle.ts": { latestId: [] },
   "storage/checkpoints.ts": { MAX_BYTES: [] },

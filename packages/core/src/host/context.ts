@@ -3,7 +3,7 @@ import type { Discards } from "../monitoring/discards.ts";
 import type { LocalQueues } from "../queue/local-queues.ts";
 import type { StreamQueues } from "../streams/stream-queues.ts";
 
-export interface ReplicaContext extends LeaderContext {
+export interface GatewayContext extends LeaderContext {
   readonly discards: Discards;
   readonly localQueues: LocalQueues;
   readonly streamQueues: StreamQueues;

@@ -2,7 +2,7 @@
  * Tracks whether this virtual host can serve, and notifies its front ends.
  *
  * Publishers are blocked while JetStream is disconnected, has no leader, or the stream is full. Connections are closed when
- * JetStream, or this replica's lease, stays away for longer than AMQP_NATS_TIMEOUT.
+ * JetStream, or this gateway's lease, stays away for longer than AMQP_NATS_TIMEOUT.
  *
  *   healthy ⇄ failing → (longer than the timeout) → closed → (all is well again) → healthy
  *
@@ -25,7 +25,7 @@ export interface HealthListener {
   streamUpdated?(queueId: number): void;
   consumersMissing(queues: readonly string[]): void;
   held(queue: string): Promise<Held | undefined>;
-  /** Whether this replica may deliver and acknowledge in this tick. */
+  /** Whether this gateway may deliver and acknowledge in this tick. */
   mayWrite(): boolean;
 }
 
@@ -80,7 +80,7 @@ export class Health implements JetStreamListener {
     this.#frontEnds.delete(frontEnd);
   }
 
-  /** For a login, which depends on its replica too. Returns the function that ends this. */
+  /** For a login, which depends on its gateway too. Returns the function that ends this. */
   follow(shared: Health): () => void {
     const frontEnd: FrontEnd = {
       blocked: () => undefined,
@@ -142,7 +142,7 @@ export class Health implements JetStreamListener {
     return this.#listener?.mayWrite() ?? true;
   }
 
-  /** This replica has no lease: nothing may be delivered or acknowledged until {@link leaseHeld}. */
+  /** This gateway has no lease: nothing may be delivered or acknowledged until {@link leaseHeld}. */
   leaseLost(): void {
     this.#fail("lease");
   }

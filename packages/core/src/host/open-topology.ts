@@ -1,15 +1,15 @@
-/** Opens a replica's topology, together with the watch of its leases and the record of their ends. */
+/** Opens a gateway's topology, together with the watch of its leases and the record of their ends. */
 import { type LeaseCheck, Topology } from "@amqp/topology";
+import { Departures } from "../gateways/departures.ts";
+import { LeaseWatch } from "../gateways/lease-watch.ts";
+import type { WatchedLeases } from "../gateways/verdicts.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
-import { Departures } from "../replicas/departures.ts";
-import { LeaseWatch } from "../replicas/lease-watch.ts";
-import type { WatchedLeases } from "../replicas/verdicts.ts";
 import { logWait } from "../util/log-wait.ts";
-import type { ReplicaOptions } from "./replica-options.ts";
+import type { GatewayOptions } from "./gateway-options.ts";
 
 /** Resolves when the bucket's records are in the cache. A tenant shares the lease watch of the whole bucket. */
 export async function openTopology(
-  options: ReplicaOptions,
+  options: GatewayOptions,
   requireLeaderLease: LeaseCheck,
 ): Promise<{ readonly topology: Topology; readonly watched: WatchedLeases; readonly departures: Departures }> {
   const { jetstream, bucket, health, log, leaseWatch: shared, keyPrefix = "" } = options;

@@ -5,11 +5,11 @@
  * unavailable. The address names the process and the receiver, both by random ids that nobody can guess.
  */
 import { natsNow } from "@amqp/jetstream/util";
+import { uniqueId } from "../gateways/gateway-lease.ts";
+import type { Reply, ReplyReceiver, ReplyTransport } from "../gateways/rpc.ts";
 import type { DiscardRecorder } from "../ports/discards.ts";
 import type { Delivery } from "../ports/message.ts";
 import { isReplyAddress, REPLY_TO, type Subscriber } from "../ports/virtual-host.ts";
-import { uniqueId } from "../replicas/replica-lease.ts";
-import type { Reply, ReplyReceiver, ReplyTransport } from "../replicas/rpc.ts";
 
 const PREFIX = `${REPLY_TO}.`;
 

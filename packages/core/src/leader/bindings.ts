@@ -6,14 +6,14 @@
  *
  *   open → closing → closed
  *
- * The end of an interval can be set only when no replica delivers messages above it any more. A replica that has not seen the
- * unbind may do so, and a message that its client then requeued would be in no interval. So every live replica first learns
+ * The end of an interval can be set only when no gateway delivers messages above it any more. A gateway that has not seen the
+ * unbind may do so, and a message that its client then requeued would be in no interval. So every live gateway first learns
  * that the interval is closing; from then on, messages above the last sequence of that moment are undecided and wait in each
- * `BindingFilter`. The end is read when all replicas know. A leader may die at any step; `cleanup.ts` and `reconcile.ts` finish
+ * `BindingFilter`. The end is read when all gateways know. A leader may die at any step; `cleanup.ts` and `reconcile.ts` finish
  * the unbind.
  *
  * A queue without a consumer has no filters that could go first. Its binding is stored as opening instead, which makes its messages
- * undecided as a closing one does, for the owner and for the trim. The start is read when all replicas know.
+ * undecided as a closing one does, for the owner and for the trim. The start is read when all gateways know.
  *
  * JetStream takes longer to update a consumer the more filters it has: 60 to 70 ms with a thousand. During a burst of binds on
  * such a queue, its consumer briefly gets all messages of the exchange, and `cleanup.ts` then restores its own filters.
@@ -249,14 +249,14 @@ export class Bindings {
   };
 
   async #announceOpening(queue: Queue, binds: readonly Bind[]): Promise<void> {
-    const { topology, jetstream, replicas } = this.#context;
+    const { topology, jetstream, gateways } = this.#context;
     // The owner from before a conversion may still read the consumer, which would skip the new messages.
     if (storageOf(queue).isConverting) await this.#repair.consumerLocked(queue, await this.#repair.stateOf(queue));
     const least = await jetstream.lastSequence();
     await Promise.all(
       binds.map((bind) => this.#write(queue, bind, { from: least, until: least, closing: true, opening: true })),
     );
-    await replicas.barrier(topology.revision);
+    await gateways.barrier(topology.revision);
   }
 
   /** Extends the consumer's filters to cover these bindings; false if the consumer is gone. */
@@ -402,10 +402,10 @@ export class IntervalCloser {
   }
 
   async #end(queue: Queue, bindings: readonly BindingSpec[]): Promise<void> {
-    const { topology, jetstream, replicas } = this.#context;
+    const { topology, jetstream, gateways } = this.#context;
     const closing = bindings.filter((at) => hasClosing(this.#present(at), queue));
     if (closing.length === 0) return;
-    await replicas.barrier(topology.revision);
+    await gateways.barrier(topology.revision);
     const last = await jetstream.lastSequence();
     const ended = ({ closing: isClosing, ...interval }: Interval): Interval =>
       isClosing === true && interval.opening !== true

@@ -62,7 +62,7 @@ export class ConsumerFilters {
     this.#readAt.delete(queue);
   }
 
-  /** Another replica may have led meanwhile, so the consumers' filters are unknown. */
+  /** Another gateway may have led meanwhile, so the consumers' filters are unknown. */
   forgetAll(): void {
     this.#written.clear();
     this.#boundAt.clear();

@@ -67,7 +67,7 @@ export class ConsumerRestorer {
    * it. The loss of a consumer in memory is routine, so the record is written only if the consumer's server changes.
    */
   async rebuild(queue: Queue, isDeleted: boolean = false): Promise<void> {
-    const { jetstream, topology, replicas, localQueues, log } = this.#context;
+    const { jetstream, topology, gateways, localQueues, log } = this.#context;
     const [positions, stored = NO_CHECKPOINT, end] = await Promise.all([
       this.#askPositions(queue),
       readCheckpoint(jetstream, topology.root, { name: queue.name, epoch: storageOf(queue).epoch }),
@@ -75,7 +75,7 @@ export class ConsumerRestorer {
     ]);
     const startsAbove = Math.min(end, Math.max(queue.from, settledUpTo(stored), ...positions.values()));
     // Only its connection's gateway has ever delivered from an exclusive queue.
-    if (queue.exclusive === null && (!storesCheckpoints(queue) || replicas.wantCheckpoints === undefined))
+    if (queue.exclusive === null && (!storesCheckpoints(queue) || gateways.wantCheckpoints === undefined))
       await flagRedelivered(this.#context, queue, end);
     const { made, server } = await this.#place(queue, startsAbove, isDeleted);
     const isConverting = (storesCheckpoints(queue) && made.isInMemory !== true) || undefined;
@@ -83,9 +83,9 @@ export class ConsumerRestorer {
     // An owner that is not pulling would not notice the new consumer.
     if (server?.id === storageOf(queue).server?.id) {
       localQueues.consumerChanged(queue.name);
-      for (const replica of positions.keys())
-        if (replica !== replicas.self)
-          void replicas.ask(replica, "rebuilt", { queue: queue.name }, POSITION_TIMEOUT_MS).catch(() => undefined);
+      for (const gateway of positions.keys())
+        if (gateway !== gateways.self)
+          void gateways.ask(gateway, "rebuilt", { queue: queue.name }, POSITION_TIMEOUT_MS).catch(() => undefined);
     }
     // Until an owner discards the settled messages, they count as ready and are not trimmed.
     if (stored.settled.some(([above]) => above > startsAbove))
@@ -93,16 +93,16 @@ export class ConsumerRestorer {
     log.debug({ queue: shownName(queue), startsAbove }, "rebuilt a queue's consumer");
   }
 
-  /** By replica. One that does not answer costs only time: its owner discards the messages that it has settled. */
+  /** By gateway. One that does not answer costs only time: its owner discards the messages that it has settled. */
   async #askPositions({ name, id, exclusive }: Queue): Promise<ReadonlyMap<string, number>> {
-    const { replicas, localQueues } = this.#context;
-    const asked = replicas.others.filter(
-      (replica) => exclusive === null || replicas.presentId(exclusive.replica) === replica,
+    const { gateways, localQueues } = this.#context;
+    const asked = gateways.others.filter(
+      (gateway) => exclusive === null || gateways.presentId(exclusive.replica) === gateway,
     );
     const details = { queue: name };
-    const { answers } = await replicas.callAll("position", details, POSITION_TIMEOUT_MS, asked);
-    const all = [...answers, [replicas.self, localQueues.position(name)] as const];
-    return new Map(all.flatMap(([replica, each]) => (each?.queueId === id ? [[replica, each.settledUpTo]] : [])));
+    const { answers } = await gateways.callAll("position", details, POSITION_TIMEOUT_MS, asked);
+    const all = [...answers, [gateways.self, localQueues.position(name)] as const];
+    return new Map(all.flatMap(([gateway, each]) => (each?.queueId === id ? [[gateway, each.settledUpTo]] : [])));
   }
 
   /** Resolves to the new consumer, with its server if it is in memory on a cluster. */
@@ -111,7 +111,7 @@ export class ConsumerRestorer {
     startsAbove: number,
     isDeleted: boolean,
   ): Promise<{ readonly made: ConsumerSpec; readonly server?: ServerRun | undefined }> {
-    const { jetstream, topology, election, replicas, purgeFence } = this.#context;
+    const { jetstream, topology, election, gateways, purgeFence } = this.#context;
     this.#filters.forget(queue.name);
     for (let tries = 1; ; tries++) {
       const isInMemory = this.#memoryConsumers.takes(queue);
@@ -125,7 +125,7 @@ export class ConsumerRestorer {
         await topology.sync();
         await purgeFence.passed(queue.name, topology.revision);
         // A leader of an earlier release could not update a consumer with a start sequence.
-        const start = replicas.areCurrent ? { isInMemory, startsAbove } : { deliversAll: true };
+        const start = gateways.areCurrent ? { isInMemory, startsAbove } : { deliversAll: true };
         const { made, server: name } = await this.#create(queue, start);
         const server =
           name === undefined ? undefined : await this.#memoryConsumers.run(name, storageOf(queue).server !== undefined);

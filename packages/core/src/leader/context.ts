@@ -1,5 +1,5 @@
 /**
- * What the leader needs of its replica, and the checks that several operations begin with: whether a queue exists, and whether a
+ * What the leader needs of its gateway, and the checks that several operations begin with: whether a queue exists, and whether a
  * client may use it.
  */
 
@@ -8,6 +8,10 @@ import type { RetriedTask } from "@amqp/jetstream/util";
 import type { Queue, QueueRecord, Topology } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
 import type { KeyedMutex, Lifetime } from "@amqp/util";
+import type { GatewayGroup } from "../gateways/gateway-group.ts";
+import type { LeaderElection } from "../gateways/leader-election.ts";
+import type { ReaderStates } from "../gateways/reader-states.ts";
+import type { Verdicts } from "../gateways/verdicts.ts";
 import type { Log } from "../logger.ts";
 import type { DiscardRecorder } from "../ports/discards.ts";
 import type { JetStream } from "../ports/jetstream.ts";
@@ -15,10 +19,6 @@ import type { Profile } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { LocalQueues } from "../queue/local-queues.ts";
 import { type Refusal, refuse } from "../refusals.ts";
-import type { LeaderElection } from "../replicas/leader-election.ts";
-import type { ReaderStates } from "../replicas/reader-states.ts";
-import type { Replicas } from "../replicas/replicas.ts";
-import type { Verdicts } from "../replicas/verdicts.ts";
 import type { PurgeFence } from "../retention/purge-fence.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { DueMessages } from "../streams/due.ts";
@@ -28,7 +28,7 @@ export interface LeaderContext {
   readonly jetstream: JetStream;
   readonly headerScan: HeaderScan;
   readonly topology: Topology;
-  readonly replicas: Replicas;
+  readonly gateways: GatewayGroup;
   readonly verdicts: Verdicts;
   readonly readerStates: ReaderStates;
   readonly mutex: KeyedMutex;
@@ -45,11 +45,11 @@ export interface LeaderContext {
   /** The prefix of a namespace's keys in the whole bucket. */
   readonly keyPrefix?: string | undefined;
   readonly purgeFence: PurgeFence;
-  /** Ends when the replica begins to stop. */
+  /** Ends when the gateway begins to stop. */
   readonly lifetime: Lifetime;
   readonly log: Log;
   readonly discards?: DiscardRecorder;
-  /** The same on every replica. */
+  /** The same on every gateway. */
   readonly names: NameRule;
   readonly profile: Profile;
 }
@@ -69,7 +69,7 @@ export async function readyQueue(context: LeaderContext, name: string): Promise<
   return again?.state === "ready" ? again : undefined;
 }
 
-/** Whether the queue is exclusive to another connection. Connection ids are unique among all replicas. */
+/** Whether the queue is exclusive to another connection. Connection ids are unique among all gateways. */
 export function isForeign(connection: string, queue: Queue): boolean {
   return queue.exclusive !== null && queue.exclusive.connection !== connection;
 }
@@ -78,7 +78,7 @@ export function isForeign(connection: string, queue: Queue): boolean {
 export async function usableQueue(context: LeaderContext, connection: string, name: string): Promise<Queue | Refusal> {
   let queue = await readyQueue(context, name);
   if (queue !== undefined && isForeign(connection, queue)) {
-    // Other replicas are not waited for when an exclusive queue is deleted.
+    // Other gateways are not waited for when an exclusive queue is deleted.
     await context.topology.sync();
     queue = await readyQueue(context, name);
   }

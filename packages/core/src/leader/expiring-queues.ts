@@ -40,13 +40,13 @@ export class ExpiringQueues {
   }
 
   async #review(queue: Queue): Promise<void> {
-    const { election, replicas, topology, lifetime } = this.#context;
+    const { election, gateways, topology, lifetime } = this.#context;
     if (lifetime.hasEnded || !election.isLeader || !(await this.#isEmpty(queue))) return;
     let isStillEmpty = false;
     try {
       await this.#write(queue, { hasExpiring: undefined });
       // Until a gateway has seen this change, it does not report its publishes.
-      await replicas.barrier(topology.revision);
+      await gateways.barrier(topology.revision);
       isStillEmpty = await this.#isEmpty(queue);
     } finally {
       if (!isStillEmpty) await this.#write(queue, { hasExpiring: true });

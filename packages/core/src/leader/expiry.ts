@@ -6,10 +6,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { TaskStatus } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
+import { NotLeading } from "../gateways/leader-election.ts";
 import { needsWatching } from "../policies/effective.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { Verdict } from "../ports/verdict.ts";
-import { NotLeading } from "../replicas/leader-election.ts";
 import type { LeaderContext } from "./context.ts";
 import { ExpiringQueues } from "./expiring-queues.ts";
 import type { OwnerRegistry } from "./owners.ts";
@@ -48,13 +48,13 @@ export class Expiry {
     this.messages = new ExpiringQueues(context, (queue) => subscriptions.has(queue));
   }
 
-  /** Called when this replica begins to lead. How long queues have been unused is unknown, so their idle time restarts. */
+  /** Called when this gateway begins to lead. How long queues have been unused is unknown, so their idle time restarts. */
   begin(): void {
     this.#watched.clear();
     for (const queue of this.#context.topology.queues()) this.queueChanged(queue.name, queue);
   }
 
-  /** To be called on every replica: only the leader acts. */
+  /** To be called on every gateway: only the leader acts. */
   queueChanged(name: string, queue: Queue | undefined): void {
     const before = this.#watched.get(name);
     const isReady = queue?.state === "ready" && queue.level === undefined;
@@ -125,7 +125,7 @@ function expiresOf({ policy }: Queue): number {
   return policy?.expires ?? Number.POSITIVE_INFINITY;
 }
 
-/** An exclusive queue is always owned by its connection's replica. */
+/** An exclusive queue is always owned by its connection's gateway. */
 function needsOwner(queue: Queue, topology: Topology): boolean {
   if (queue.exclusive !== null || queue.type === "stream") return false;
   if (needsWatching(queue)) return true;

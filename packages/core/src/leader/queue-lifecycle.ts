@@ -67,12 +67,12 @@ export class QueueLifecycle {
   }
 
   #takesReader({ type }: Pick<QueueSpec, "type">): boolean {
-    return this.#context.replicas.wantReader(type) === true;
+    return this.#context.gateways.wantReader(type) === true;
   }
 
   /**
    * Creates the consumer first and then the record, since a client that sees the queue may publish to it. If the leader dies in
-   * between, the next one finds a consumer without a record. The other replicas are not awaited: they sync before they report a
+   * between, the next one finds a consumer without a record. The other gateways are not awaited: they sync before they report a
    * queue as missing. "conflict": another writer created the queue first.
    */
   async make(
@@ -234,14 +234,14 @@ export class QueueLifecycle {
 
   /** From `deleting` (or `making`, after a crash) to deleted; resolves to the auto-delete exchanges it was bound to. */
   async finishDeletion(queue: Queue): Promise<readonly string[]> {
-    const { topology, replicas, jetstream, election } = this.#context;
+    const { topology, gateways, jetstream, election } = this.#context;
     await Promise.all(topology.levelsOf(queue).map(({ name }) => this.#deleteLevel(name)));
     if (queue.type === "stream") await jetstream.sideStreams.delete(topology.root, queue.id, election.leaseCheck);
     else if (!usesReader(queue) || storageOf(queue).isConverting)
       await jetstream.deleteConsumer(queue.name, election.leaseCheck);
     this.#filters.forget(queue.name);
     const bindings = topology.bindingsOf(queue.name);
-    // As for most exclusive queues: the record is gone already, and every replica knows.
+    // As for most exclusive queues: the record is gone already, and every gateway knows.
     if (bindings.length === 0 && topology.queue(queue.name) === undefined) return [];
     const exchanges = autoDeleteExchanges(topology, bindings);
     exchanges.push(...(await removeRouted(this.#context, topology.routed.to("queue", queue.name))));
@@ -257,7 +257,7 @@ export class QueueLifecycle {
       const present = topology.queue(queue.name);
       return present?.id === queue.id ? topology.removeQueue(present) : "removed";
     });
-    await replicas.barrier(topology.revision);
+    await gateways.barrier(topology.revision);
     return exchanges;
   }
 }

@@ -6,7 +6,7 @@
 import { TaskStatus } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { Limiter } from "@amqp/util";
-import { NotLeading } from "../replicas/leader-election.ts";
+import { NotLeading } from "../gateways/leader-election.ts";
 import { type LeaderContext, leaderTask } from "./context.ts";
 
 /** More would only delay the clients' own requests. */

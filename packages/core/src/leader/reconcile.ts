@@ -2,19 +2,19 @@
  * A new leader's first task: it reconciles the records with the stream's consumers, from any state that a crash left.
  *
  * It finishes interrupted declares, deletes and unbinds, deletes exclusive queues whose owner is gone (and transient ones
- * when all replicas were stopped), corrects every consumer's filters, and learns who is subscribed. Consumers without a record
+ * when all gateways were stopped), corrects every consumer's filters, and learns who is subscribed. Consumers without a record
  * are left to `cleanup.ts`: the record may still come.
  */
 
 import { untilDone } from "@amqp/jetstream/util";
 import { hasOpen, type Queue } from "@amqp/topology";
 import { forEachConcurrently } from "@amqp/util";
+import type { QueueUses } from "../gateways/rpc.ts";
+import { REQUESTED } from "../gateways/verdicts.ts";
 import { type ConsumerState, isUnanswered } from "../ports/jetstream.ts";
 import { storageOf, usesReader } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
 import type { Verdict } from "../ports/verdict.ts";
-import type { QueueUses } from "../replicas/rpc.ts";
-import { REQUESTED } from "../replicas/verdicts.ts";
 import { isLostFromMemory } from "../storage/consumer-state.ts";
 import { ownConsumers } from "../storage/namespace.ts";
 import { holdsAny } from "../storage/stream-search.ts";
@@ -65,7 +65,7 @@ export async function reconcile(parts: ReconcileParts, restart: Verdict | undefi
     const state = states.get(queue.name);
     const { isLost, needsCheck } = assess(queue, state);
     if (needsCheck) lost.push(queue);
-    // This replica began to rebuild it before its lease lapsed.
+    // This gateway began to rebuild it before its lease lapsed.
     if (isLost && context.mutex.isHeld(queueLock(queue.name))) return void reconcileLater(parts, queue, restart);
     try {
       if (isLost || state?.isLeaderless !== true)
@@ -124,17 +124,17 @@ async function reconcileLater(parts: ReconcileParts, queue: Queue, restart: Verd
   });
 }
 
-/** Subscriptions and owners are not stored, so every replica is asked for its own. */
+/** Subscriptions and owners are not stored, so every gateway is asked for its own. */
 async function learnUses({ context, subscriptions, owners }: ReconcileParts): Promise<void> {
   subscriptions.clear();
   owners.clear();
-  const tell = (replica: string, { subscribed, owned }: QueueUses): void => {
-    for (const { queue, exclusive } of subscribed) subscriptions.add(queue, replica, exclusive);
-    for (const claim of owned) owners.claim(replica, claim);
+  const tell = (gateway: string, { subscribed, owned }: QueueUses): void => {
+    for (const { queue, exclusive } of subscribed) subscriptions.add(queue, gateway, exclusive);
+    for (const claim of owned) owners.claim(gateway, claim);
   };
-  tell(context.replicas.self, context.localQueues.report());
-  const { answers } = await context.replicas.callAll("uses", null);
-  for (const [replica, uses] of answers) tell(replica, uses);
+  tell(context.gateways.self, context.localQueues.report());
+  const { answers } = await context.gateways.callAll("uses", null);
+  for (const [gateway, uses] of answers) tell(gateway, uses);
 }
 
 /** `listed`: the state of its consumer, which may have been read before this call had the queue's mutex. */
@@ -152,7 +152,7 @@ async function reconcileQueue(
   if (queue?.id !== id) return;
   // The policies provision its stream.
   if (queue.type === "stream" && queue.state === "ready") return;
-  // A declaration that began before this replica lost the lead, and has it again, may have made the consumer since.
+  // A declaration that began before this gateway lost the lead, and has it again, may have made the consumer since.
   const state = listed === "lost" ? undefined : listed?.queueId === id ? listed : await repair.stateOf(queue);
   const isLost = state === undefined || state.queueId !== queue.id;
   // An earlier leader's late write can leave an empty level behind. One with messages is kept: its queue's record may be lost.
@@ -169,7 +169,7 @@ async function reconcileQueue(
     for (const exchange of await parts.lifecycle.finishDeletion(ended)) unbound.add(exchange);
     return;
   }
-  // After a start of all replicas there are no consumers: an auto-delete queue waits for its first one, as after a
+  // After a start of all gateways there are no consumers: an auto-delete queue waits for its first one, as after a
   // declare.
   if (restart?.holds() === true && queue.consumed) await topology.updateQueue(queue, { consumed: false });
   for (const exchange of await closer.finish(queue)) unbound.add(exchange);
@@ -180,12 +180,12 @@ async function reconcileQueue(
 
 /** An exclusive queue ends with its gateway, and any other non-durable queue with the broker. */
 function verdictOn(
-  { replicas, verdicts }: LeaderContext,
+  { gateways, verdicts }: LeaderContext,
   { exclusive, durable }: Queue,
   restart: Verdict | undefined,
 ): Verdict | undefined {
   if (exclusive === null) return durable ? undefined : restart;
-  return restart?.holds() === true && !replicas.isAlive(exclusive) ? restart : verdicts.dead(exclusive.replica);
+  return restart?.holds() === true && !gateways.isAlive(exclusive) ? restart : verdicts.dead(exclusive.replica);
 }
 
 /** Whether an exchange lost its last binding while there was no leader. */

@@ -49,7 +49,7 @@ export class Repair {
     this.#memoryConsumers = memoryConsumers;
   }
 
-  /** Moves every sequence in the records back to the stream's end. Runs before a replica accepts publishes. */
+  /** Moves every sequence in the records back to the stream's end. Runs before a gateway accepts publishes. */
   async records(): Promise<void> {
     const { topology, jetstream, mutex, log } = this.#context;
     const queues = [...topology.queues()].map(({ name, from, suspect = 0, purged, formerTtls = [] }) => {
@@ -203,12 +203,12 @@ export class Repair {
 
   /** Describes why the consumer would skip messages of its queue; undefined if it is sound. */
   async #damageOf(queue: Queue, state: ConsumerState): Promise<string | undefined> {
-    const { jetstream, replicas } = this.#context;
+    const { jetstream, gateways } = this.#context;
     const { queueId, delivered, deliveredSequence, startsAbove } = state;
     if (queueId !== queue.id) return "belonged to an earlier queue";
     // Earlier releases gave a consumer in memory no start sequence.
     if (storageOf(queue).server !== undefined && startsAbove === undefined)
-      return replicas.areCurrent ? "had no start" : undefined;
+      return gateways.areCurrent ? "had no start" : undefined;
     const { firstSequence, lastSequence } = await jetstream.streamState(STATE_MAX_AGE_MS);
     if (delivered > lastSequence && (await this.#isBeyondEnd(delivered))) return "was ahead of the stream";
     // Without its state file a consumer starts at the stream's end and reports no deliveries.

@@ -1,61 +1,61 @@
 /**
- * Which replicas are subscribed to which queues, as the leader knows it.
+ * Which gateways are subscribed to which queues, as the leader knows it.
  *
  * It decides about exclusive consumers, if-unused and auto-delete. It is kept in memory only: a new leader asks the
- * replicas.
+ * gateways.
  *
- * A replica takes a new id when its lease lapses, and its calls under both ids arrive in any order. So every id, stored or given, is
- * read as the replica's present one.
+ * A gateway takes a new id when its lease lapses, and its calls under both ids arrive in any order. So every id, stored or given, is
+ * read as the gateway's present one.
  */
 interface Subscriber {
   readonly isExclusive: boolean;
 }
 
 export class SubscriptionRegistry {
-  /** Queue → replica → its consumers there. */
+  /** Queue → gateway → its consumers there. */
   readonly #queues: Map<string, Map<string, Subscriber>> = new Map<string, Map<string, Subscriber>>();
   readonly #presentId: (id: string) => string | undefined;
 
-  /** @param presentId see `Replicas.presentId` */
+  /** @param presentId see `GatewayGroup.presentId` */
   constructor(presentId: (id: string) => string | undefined) {
     this.#presentId = presentId;
   }
 
   /**
-   * Whether a consumer of this replica is allowed beside those of other replicas that count. The replica has checked its own.
+   * Whether a consumer of this gateway is allowed beside those of other gateways that count. The gateway has checked its own.
    */
   maySubscribe(
     queue: string,
-    replica: string,
+    gateway: string,
     exclusive: boolean,
-    counts: (replica: string) => boolean = () => true,
+    counts: (gateway: string) => boolean = () => true,
   ): boolean {
     for (const [other, { isExclusive }] of this.#subscribers(queue) ?? [])
-      if (other !== this.#idOf(replica) && (exclusive || isExclusive) && counts(other)) return false;
+      if (other !== this.#idOf(gateway) && (exclusive || isExclusive) && counts(other)) return false;
     return true;
   }
 
-  add(queue: string, replica: string, isExclusive: boolean): void {
-    const replicas = this.#subscribers(queue) ?? new Map<string, Subscriber>();
-    this.#queues.set(queue, replicas.set(this.#idOf(replica), { isExclusive }));
+  add(queue: string, gateway: string, isExclusive: boolean): void {
+    const gateways = this.#subscribers(queue) ?? new Map<string, Subscriber>();
+    this.#queues.set(queue, gateways.set(this.#idOf(gateway), { isExclusive }));
   }
 
-  /** The replica's last consumer of the queue was cancelled. */
-  remove(queue: string, replica: string): void {
-    const replicas = this.#subscribers(queue);
-    replicas?.delete(this.#idOf(replica));
-    if (replicas?.size === 0) this.#queues.delete(queue);
+  /** The gateway's last consumer of the queue was cancelled. */
+  remove(queue: string, gateway: string): void {
+    const gateways = this.#subscribers(queue);
+    gateways?.delete(this.#idOf(gateway));
+    if (gateways?.size === 0) this.#queues.delete(queue);
   }
 
   has(queue: string): boolean {
     return this.#queues.has(queue);
   }
 
-  /** Removes the replicas without a lease. One that returns reports its consumers again. */
+  /** Removes the gateways without a lease. One that returns reports its consumers again. */
   removeAbsent(): void {
-    for (const [queue, replicas] of this.#queues) {
-      for (const id of replicas.keys()) if (this.#presentId(id) === undefined) replicas.delete(id);
-      if (replicas.size === 0) this.#queues.delete(queue);
+    for (const [queue, gateways] of this.#queues) {
+      for (const id of gateways.keys()) if (this.#presentId(id) === undefined) gateways.delete(id);
+      if (gateways.size === 0) this.#queues.delete(queue);
     }
   }
 
@@ -72,8 +72,8 @@ export class SubscriptionRegistry {
     this.#queues.clear();
   }
 
-  #idOf(replica: string): string {
-    return this.#presentId(replica) ?? replica;
+  #idOf(gateway: string): string {
+    return this.#presentId(gateway) ?? gateway;
   }
 
   #subscribers(queue: string): Map<string, Subscriber> | undefined {

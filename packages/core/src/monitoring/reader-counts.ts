@@ -1,9 +1,9 @@
 /** Counts the queues that have no consumer. Their owners know, and a queue that may have messages gets an owner for that. */
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
+import { emptyUpTo, toReaderState } from "../gateways/reader-states.ts";
 import type { ConsumerState } from "../ports/jetstream.ts";
 import { usesReader } from "../ports/queue-storage.ts";
-import { emptyUpTo, toReaderState } from "../replicas/reader-states.ts";
 import { readConsumerState } from "../storage/consumer-state.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { MonitoringContext } from "./context.ts";

@@ -164,13 +164,13 @@ export interface JetStreamListener extends ConnectionsListener {
   leaderless?(stalled: boolean): void;
   /** On a cluster: another server leads that queue's consumer, and may lack the latest acknowledgements. */
   consumerLeaderChanged?(queue: string): void;
-  /** NATS has executed an update that this replica was not waiting for. */
+  /** NATS has executed an update that this gateway was not waiting for. */
   consumerUpdated?(state: ConsumerState): void;
   /** Likewise, of the stream of that stream queue. */
   streamUpdated?(queueId: number): void;
   /** The trim has found that these queues lack their consumers. */
   consumersMissing?(queues: readonly string[]): void;
-  /** As {@link TrimmedStream.held}; undefined also if this replica does not lead the queue's virtual host. */
+  /** As {@link TrimmedStream.held}; undefined also if this gateway does not lead the queue's virtual host. */
   held?(queue: string): Promise<Held | undefined>;
   /** Whether acknowledgements that were gathered a while ago may still be written. Called in the tick of the write. */
   mayWrite?(): boolean;
@@ -187,7 +187,7 @@ export class NameClash extends Error {
   }
 }
 
-/** JetStream, or this replica's lease, was unavailable. Replicas of other versions know it by its `name`. */
+/** JetStream, or this gateway's lease, was unavailable. Gateways of other versions know it by its `name`. */
 export class JetStreamUnavailable extends Error implements JetStreamFailure {
   override readonly name: string = "BusAway";
   readonly code: number = 0;
@@ -471,7 +471,7 @@ export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "strea
   publishedAt(sequence: number): Promise<number | undefined>;
   /** The sequence of the first message that was stored at that time or later. */
   firstSince(time: number): Promise<number | undefined>;
-  /** Calls {@link JetStreamListener.consumersMissing} on every replica. */
+  /** Calls {@link JetStreamListener.consumersMissing} on every gateway. */
   announceMissing(consumers: readonly string[]): void;
   /** Asks the leader of that consumer's virtual host; undefined if it is not certain now. */
   held(consumer: string): Promise<Held | undefined>;
@@ -496,9 +496,9 @@ export interface Permissions {
   readonly mayReply?: boolean;
 }
 
-/** Records the positions that a replica relies on, to detect that NATS has lost data. */
+/** Records the positions that a gateway relies on, to detect that NATS has lost data. */
 export interface StorageWitness {
-  /** NATS has lost data, and this replica is about to be closed. */
+  /** NATS has lost data, and this gateway is about to be closed. */
   readonly isRolledBack: boolean;
   /** The stream has reached this sequence. */
   sawSequence(sequence: number): void;

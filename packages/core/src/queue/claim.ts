@@ -1,13 +1,13 @@
 /**
- * This replica's claim to a queue: asks the leader who owns it, runs the owner while that is this replica, and passes the frames of
- * other gateways to it. A claim ends with the replica's lease.
+ * This gateway's claim to a queue: asks the leader who owns it, runs the owner while that is this gateway, and passes the frames of
+ * other gateways to it. A claim ends with the gateway's lease.
  */
 import { reportFailedAssertion } from "@amqp/jetstream/util";
 import type { Handover, Queue } from "@amqp/topology";
 import { backoffMs } from "@amqp/util";
+import type { Ownership } from "../gateways/rpc.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { shownName } from "../ports/shown-name.ts";
-import type { Ownership } from "../replicas/rpc.ts";
 import { pause } from "./clock.ts";
 import { encodeFrame, type Frame, GONE, Link, TO_GATEWAY } from "./link.ts";
 import { Session } from "./owner/gateways.ts";
@@ -22,9 +22,9 @@ const MOVE_AFTER_TICKS = 3;
 /** The wait before the successor of a damaged owner, which may meet the same bug. */
 const RESTART_BACKOFF = { delayMs: 250, maxDelayMs: 8_000 } as const;
 
-/** Shared by the claims of a replica. */
+/** Shared by the claims of a gateway. */
 export interface ClaimContext extends QueueContext {
-  /** Rises when a new leader is told which queues this replica owns. An earlier leader's answer is void after that. */
+  /** Rises when a new leader is told which queues this gateway owns. An earlier leader's answer is void after that. */
   reports(): number;
   /** A new number each time. */
   nextNumber(): number;
@@ -39,7 +39,7 @@ interface Served {
 
 export class Claim {
   owner: Owner | undefined;
-  /** The messages that earlier owners on this replica removed. */
+  /** The messages that earlier owners on this gateway removed. */
   removedBefore: number = 0;
   /** By level. */
   readonly progress: Map<string, Progress> = new Map();
@@ -47,7 +47,7 @@ export class Claim {
   readonly #queue: Queue;
   readonly #acks: RecentAcks;
   readonly #changed: () => void;
-  /** The latest session of each other replica. */
+  /** The latest session of each other gateway. */
   readonly #served: Map<string, Served> = new Map();
   /** Frames that arrived before the leader's answer. */
   #early: Frame[] = [];
@@ -72,12 +72,12 @@ export class Claim {
     return { queue: this.#queue.name, queueId: this.#queue.id, ticket: this.#ticket };
   }
 
-  /** This replica owns the queue, or is about to. */
+  /** This gateway owns the queue, or is about to. */
   get isClaiming(): boolean {
     return this.owner !== undefined || this.#resolving !== undefined;
   }
 
-  /** Resolves to the id of the replica that owns the queue. */
+  /** Resolves to the id of the gateway that owns the queue. */
   resolve(): Promise<string> {
     const claim = (): Promise<string> => this.#context.recoveries.runClaim(() => this.#resolve());
     this.#resolving ??= (this.#backoff?.then(claim) ?? claim()).finally(() => {
@@ -89,7 +89,7 @@ export class Claim {
   receive(frame: Frame): void {
     const { owner } = this;
     if (owner === undefined || this.#early.length > 0) {
-      // The leader may have named this replica without its knowledge.
+      // The leader may have named this gateway without its knowledge.
       if (this.#early.push(frame) === 1) void this.#serveEarly();
       return;
     }
@@ -129,9 +129,9 @@ export class Claim {
     owner?.recordChanged(record);
   }
 
-  replicaExpired(id: string): void {
+  gatewayExpired(id: string): void {
     this.#served.delete(id);
-    this.owner?.replicaExpired();
+    this.owner?.gatewayExpired();
   }
 
   /** The lease has lapsed. */
@@ -167,14 +167,14 @@ export class Claim {
       const { self } = peers;
       if (this.owner !== undefined) return self;
       if (queue.exclusive !== null) {
-        const { replica } = queue.exclusive;
-        return peers.presentId(replica) === self ? this.#own(queue, 0) : (peers.presentId(replica) ?? replica);
+        const { replica: gateway } = queue.exclusive;
+        return peers.presentId(gateway) === self ? this.#own(queue, 0) : (peers.presentId(gateway) ?? gateway);
       }
       const reports = this.#context.reports();
       this.#ticket = this.#context.nextNumber();
       const grant = await peers.own(this.ownership);
       if (grant.replica !== self) return grant.replica;
-      // For the previous owner's handover, and the replicas that may hold its deliveries.
+      // For the previous owner's handover, and the gateways that may hold its deliveries.
       await topology.sync();
       const present = topology.queue(queue.name);
       const isValid = reports === this.#context.reports() && self === peers.self && peers.holdsLease;
@@ -212,7 +212,7 @@ export class Claim {
       log.debug({ err, queue: shownName(this.#queue) }, "a handover was incomplete");
     const handover = await owner.stop();
     if (handover !== undefined) await peers.bequeath([handover]).catch(failed);
-    // If the leader does not hear of it, the next gateway that joins makes this replica the owner again.
+    // If the leader does not hear of it, the next gateway that joins makes this gateway the owner again.
     await peers.handOver(this.ownership, successor).catch(failed);
     if (owner === this.owner) this.#drop(handover);
   }
@@ -221,7 +221,7 @@ export class Claim {
     this.removedBefore += this.owner?.state.ledger.removed ?? 0;
     this.owner = undefined;
     this.#handover = handover ?? this.#handover;
-    for (const [replica, { id }] of this.#served) this.#refuse(replica, id);
+    for (const [gateway, { id }] of this.#served) this.#refuse(gateway, id);
     this.#served.clear();
     this.#changed();
   }
@@ -243,8 +243,8 @@ export class Claim {
     return served;
   }
 
-  #refuse(replica: string, session: number): void {
-    this.#context.peers.send(replica, encodeFrame({ kind: GONE, ...this.#address(session), number: 0, isLast: true }));
+  #refuse(gateway: string, session: number): void {
+    this.#context.peers.send(gateway, encodeFrame({ kind: GONE, ...this.#address(session), number: 0, isLast: true }));
   }
 
   #address(session: number): Pick<Frame, "from" | "queue" | "queueId" | "session"> {

@@ -13,7 +13,7 @@ export const GONE = 3;
 
 export interface FrameHead {
   readonly kind: typeof TO_OWNER | typeof TO_GATEWAY | typeof GONE;
-  /** The sender's replica id. */
+  /** The sender's gateway id. */
   readonly from: string;
   readonly queue: string;
   readonly queueId: number;

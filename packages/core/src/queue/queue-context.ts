@@ -1,7 +1,8 @@
-/** What the queues need from their replica. */
+/** What the queues need from their gateway. */
 
 import type { Handover, Topology } from "@amqp/topology";
 import type { Slices } from "@amqp/util";
+import type { Grant, Ownership, RefusedCheckpoint } from "../gateways/rpc.ts";
 import type { Log } from "../logger.ts";
 import type { Tracer } from "../monitoring/tracer.ts";
 import type { Range } from "../ports/checkpoint.ts";
@@ -11,7 +12,6 @@ import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { Retry } from "../ports/virtual-host.ts";
 import type { Sorter } from "../reader/sorter.ts";
-import type { Grant, Ownership, RefusedCheckpoint } from "../replicas/rpc.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { CheckpointPace } from "./checkpoint-pace.ts";
 import type { Clock } from "./clock.ts";
@@ -46,40 +46,40 @@ export interface QueueContext {
   readonly profile: Profile;
 }
 
-/** This replica among the others, and the topology leader. */
+/** This gateway among the others, and the topology leader. */
 export interface Peers {
   /** Stays the same when {@link self} changes. */
   readonly origin: string;
-  /** This replica's present id. */
+  /** This gateway's present id. */
   readonly self: string;
   /** By this process's own clock, in this tick. */
   readonly holdsLease: boolean;
-  /** The other replicas with a lease. */
+  /** The other gateways with a lease. */
   readonly others: readonly string[];
-  /** The current id of the replica that had this id; undefined if it has no lease. */
+  /** The current id of the gateway that had this id; undefined if it has no lease. */
   presentId(id: string): string | undefined;
-  /** After all leases lapsed: resolves when each replica has returned, or had the time to. */
+  /** After all leases lapsed: resolves when each gateway has returned, or had the time to. */
   untilReturned(): Promise<void>;
   /** The size limit of a frame. */
   readonly maxPayload: number;
   /** Without a guarantee of delivery. */
-  send(replica: string, frame: Uint8Array): void;
+  send(gateway: string, frame: Uint8Array): void;
   /** Asks who owns the queue. The caller does if nobody did. */
   own(claim: Ownership): Promise<Grant>;
-  /** Passes an owned queue to another replica. */
+  /** Passes an owned queue to another gateway. */
   handOver(claim: Ownership, to: string): Promise<void>;
-  /** Has a replica join the queue's owner. Resolves to false if it has nothing to report; undefined without an answer. */
-  summon(replica: string, queue: string): Promise<boolean | undefined>;
+  /** Has a gateway join the queue's owner. Resolves to false if it has nothing to report; undefined without an answer. */
+  summon(gateway: string, queue: string): Promise<boolean | undefined>;
   /**
-   * To be called before messages are requeued that no live replica holds. A replica whose lease lapsed may hold them, and learns
-   * from the bucket that it has lost them. False if a live replica has not `reported` its deliveries.
+   * To be called before messages are requeued that no live gateway holds. A gateway whose lease lapsed may hold them, and learns
+   * from the bucket that it has lost them. False if a live gateway has not `reported` its deliveries.
    */
-  disown(reported: (replica: string) => boolean): Promise<boolean>;
+  disown(reported: (gateway: string) => boolean): Promise<boolean>;
   /** Stores these for the queues' next owners. */
   bequeath(handovers: readonly Handover[]): Promise<void>;
-  /** A replica that crashed may have delivered the messages up to this sequence. */
+  /** A gateway that crashed may have delivered the messages up to this sequence. */
   suspectUpTo(): Promise<number>;
-  /** This replica stops without having stored all checkpoints, which counts as a crash. */
+  /** This gateway stops without having stored all checkpoints, which counts as a crash. */
   recordCrash(): Promise<void>;
   /** Raises `Fleet.unbounded` to the stream's end, and resolves to that. */
   recordUnbounded(): Promise<number>;

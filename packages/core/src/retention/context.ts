@@ -1,11 +1,11 @@
-/** What the trim and the compaction need of their replica. */
+/** What the trim and the compaction need of their gateway. */
 
 import type { Topology } from "@amqp/topology";
 import type { Lifetime } from "@amqp/util";
+import type { LeaderElection } from "../gateways/leader-election.ts";
+import type { ReaderStates } from "../gateways/reader-states.ts";
 import type { Log } from "../logger.ts";
 import type { JetStream } from "../ports/jetstream.ts";
-import type { LeaderElection } from "../replicas/leader-election.ts";
-import type { ReaderStates } from "../replicas/reader-states.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { PurgeFence } from "./purge-fence.ts";
 
@@ -16,7 +16,7 @@ export interface RetentionContext {
   readonly topology: Topology;
   readonly election: LeaderElection;
   readonly purgeFence: PurgeFence;
-  /** Ends when the replica begins to stop. */
+  /** Ends when the gateway begins to stop. */
   readonly lifetime: Lifetime;
   readonly log: Log;
 }

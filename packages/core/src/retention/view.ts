@@ -7,10 +7,10 @@
 import { fittedName } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { forEachConcurrently } from "@amqp/util";
+import type { RecordedQueue } from "../gateways/reader-states.ts";
 import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
 import { isVolatile, type QueueStorage, storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
-import type { RecordedQueue } from "../replicas/reader-states.ts";
 import { checkpointSubject, mayHideOthers, readCheckpoint } from "../storage/checkpoints.ts";
 import { isLostFromMemory } from "../storage/consumer-state.ts";
 import { HeaderScan, visitedPrefixes } from "../storage/header-scan.ts";

@@ -1,9 +1,9 @@
 /** Finds the priority level for a message, and has the leader declare it at its first use. */
 import type { Queue, Topology } from "@amqp/topology";
+import type { LeaderOperations } from "../gateways/rpc.ts";
 import type { Log } from "../logger.ts";
 import { levelName, maxPriority, ownPriority } from "../policies/priorities.ts";
 import { shownName } from "../ports/shown-name.ts";
-import type { LeaderOperations } from "../replicas/rpc.ts";
 import type { Wait } from "./waiting-publishes.ts";
 
 /** How long messages keep the default priority after NATS refused a level's consumer. */
@@ -13,7 +13,7 @@ export class Levels {
   readonly #topology: Topology;
   readonly #declare: LeaderOperations["declareLevel"];
   readonly #log: Log;
-  /** Queue → priority → the queue that stores it. A level in the cache is not enough: other replicas may not know it yet. */
+  /** Queue → priority → the queue that stores it. A level in the cache is not enough: other gateways may not know it yet. */
   readonly #known: Map<string, { readonly id: number; readonly targets: Map<number, string | Wait> }> = new Map();
 
   constructor(topology: Topology, declare: LeaderOperations["declareLevel"], log: Log) {

@@ -66,7 +66,7 @@ export function withOwnStream(namespace: Namespace): Namespace {
   return { ...namespace, root: `${OWN_STREAM_ROOT}.${namespace.org}`, consumerPrefix: "" };
 }
 
-/** A namespace's part of the subjects on which its replicas call each other. */
+/** A namespace's part of the subjects on which its gateways call each other. */
 export function rpcScope({ org }: Namespace): string {
   return `@${org}.`;
 }

@@ -3,7 +3,7 @@
  *
  * The stream stores the messages as one batch (`StreamPublisher.publishAll`), with a record for each acknowledged message: an
  * empty message on `<root>.$txn.<queue>.<sequence>`, which is in no queue. The acknowledgements follow. If they are lost with
- * the replica or a server, the queue's takeover finds the records and repeats them. If the message still went to another
+ * the gateway or a server, the queue's takeover finds the records and repeats them. If the message still went to another
  * client, that client's transaction fails, because a subject takes only one record. The trim keeps a record for as long as its
  * queue may need it.
  *
@@ -44,7 +44,7 @@ function recordSubject(root: string, { delivery: { queue, sequence } }: Settleme
   return `${root}.${RECORD_TOKEN}.${queue}.${sequence}`;
 }
 
-/** `holdsLease`: whether this replica may acknowledge, in this tick. */
+/** `holdsLease`: whether this gateway may acknowledge, in this tick. */
 export async function commit(
   {
     jetstream,

@@ -1,5 +1,5 @@
 /**
- * Stream queues on this replica. Each consumer reads the queue's stream by itself, from its own offset: the offset of a message is
+ * Stream queues on this gateway. Each consumer reads the queue's stream by itself, from its own offset: the offset of a message is
  * its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
  */
 

@@ -16,7 +16,7 @@ it.for<[object, boolean]>([
   const scene = { stored: [3], reader: "", local: undefined, answers: [0], unresponsive: [], levels: [], ...change };
   const context = leaderWith(scene.stored, { from: 3, reader: scene.reader });
   extend(context, "localQueues", { find: () => scene.local });
-  extend(context, "replicas", {
+  extend(context, "gateways", {
     others: ["b"],
     callAll: async () => ({
       answers: new Map(scene.answers.map((uses) => ["b", uses])),

@@ -7,7 +7,7 @@ import { fake, type Parts } from "../../../../e2e/harness/fake.ts";
 import { Cleanup } from "../../src/leader/cleanup.ts";
 import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/consumer-restorer.ts";
 import { Conversion } from "../../src/leader/conversion.ts";
-import { DeadReplicas } from "../../src/leader/dead-replicas.ts";
+import { DeadGateways } from "../../src/leader/dead-gateways.ts";
 import { Expiry } from "../../src/leader/expiry.ts";
 import { QueueLifecycle } from "../../src/leader/queue-lifecycle.ts";
 import { Queues } from "../../src/leader/queues.ts";
@@ -46,7 +46,7 @@ describe("a client's deletion of a queue", () => {
     [
       { ifUnused: true },
       "another gateway has a consumer",
-      ({ replicas }) => replicas.askAll.mockResolvedValue([0, 1]),
+      ({ gateways }) => gateways.askAll.mockResolvedValue([0, 1]),
       /queue-in-use/,
     ],
     [
@@ -167,9 +167,9 @@ it.for([false, true])(
   "a gateway's expired lease starts a recovery unless it has returned (%s)",
   async (hasReturned) => {
     const context = leader();
-    context.replicas.owns.mockReturnValueOnce(false).mockReturnValue(hasReturned);
+    context.gateways.owns.mockReturnValueOnce(false).mockReturnValue(hasReturned);
     const queues = { flagRedelivered: vi.fn(), deleteAbandoned: vi.fn() };
-    await new DeadReplicas(fake(context), fake(queues)).expired("gateway", /* isReleased */ false);
+    await new DeadGateways(fake(context), fake(queues)).expired("gateway", /* isReleased */ false);
     expect(queues.flagRedelivered.mock.calls).toEqual(hasReturned ? [] : [[QUEUE, 20]]);
     expect(queues.deleteAbandoned).toHaveBeenCalledTimes(hasReturned ? 0 : 1);
   },
@@ -304,7 +304,7 @@ it.for([
       ...leader({ epoch: "own" }),
       localQueues: { checkpoint: async () => ({ seenUpTo: 9, isCaughtUp }) },
     };
-    extend(context, "replicas", { wantReader: () => false });
+    extend(context, "gateways", { wantReader: () => false });
     const memoryConsumers = { takes: () => false, wantsCheckpoints: () => false };
     const repair = { stateOf: vi.fn(), restoreFilters: async () => isRepaired };
     new Conversion(fake(context), fake(memoryConsumers), fake({}), fake(repair)).start();

@@ -1,4 +1,4 @@
-// A replica that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after that.
+// A gateway that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after that.
 import { expect, onTestFinished, test, vi } from "vitest";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { JetStream } from "../../src/ports/jetstream.ts";

@@ -8,7 +8,7 @@ it.for([
   ["a", 2, "b"],
   ["dead", 1, "b"],
 ] as const)("after a claim of %s, that of b for the id %i leaves the owner %s", ([first, queueId, owner]) => {
-  const owners = new OwnerRegistry((replica) => replica !== "dead");
+  const owners = new OwnerRegistry((gateway) => gateway !== "dead");
   owners.claim(first, CLAIM);
   expect([owners.claim("b", { ...CLAIM, queueId }), owners.ownerOf("q", queueId)]).toEqual([owner, owner]);
 });

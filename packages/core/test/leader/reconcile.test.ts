@@ -35,12 +35,12 @@ function stage({ queue, state = {}, stored = [], restart, exchange, intervals }:
   });
   const uses = (name: string) => ({ subscribed: [{ queue: name, exclusive: true }], owned: [{ queue: name }] });
   extend(context, "localQueues", { report: () => uses("here") });
-  extend(context, "replicas", {
+  extend(context, "gateways", {
     self: "a",
-    isAlive: ({ replica }: { replica: string }) => replica === "alive",
+    isAlive: ({ replica: gateway }: { replica: string }) => gateway === "alive",
     callAll: async () => ({ answers: new Map([["b", uses("there")]]), unresponsive: [] }),
   });
-  extend(context, "verdicts", { dead: (replica: string) => (replica === "dead" ? PROOF : undefined) });
+  extend(context, "verdicts", { dead: (gateway: string) => (gateway === "dead" ? PROOF : undefined) });
   const parts = {
     context,
     filters: { forgetAll: vi.fn() },

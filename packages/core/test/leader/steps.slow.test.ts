@@ -17,7 +17,7 @@ import { eventually, NAMES, whole } from "../whole.ts";
 // Most of the time of each is waiting for leases to end.
 vi.setConfig({ maxConcurrency: 12 });
 
-/** A replica, a session there, and the expectation of the test that runs: tests run beside each other. */
+/** A gateway, a session there, and the expectation of the test that runs: tests run beside each other. */
 type At = readonly [LocalVirtualHost, Client, ExpectStatic];
 
 interface Change {
@@ -197,7 +197,7 @@ async function writesOf({ before, change }: Change, expect: ExpectStatic): Promi
   return written;
 }
 
-/** Resolves a moment after somebody leads, as this replica sees it: its chores have begun. */
+/** Resolves a moment after somebody leads, as this gateway sees it: its chores have begun. */
 async function idle({ broker }: Rig): Promise<void> {
   await broker.bind(broker.openClient(), []);
   await new Promise((resolve) => setTimeout(resolve, 500));

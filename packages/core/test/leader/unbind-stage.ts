@@ -1,4 +1,4 @@
-/** Replicas on one NATS server, and a queue of which a binding is being undone: what the tests of that share. */
+/** Gateways on one NATS server, and a queue of which a binding is being undone: what the tests of that share. */
 import type { Bucket, BucketListener } from "@amqp/topology";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
@@ -19,8 +19,8 @@ export type At = readonly [LocalVirtualHost, Client];
 
 export interface Stage {
   readonly server: NatsServer;
-  /** Another replica; the first one leads. */
-  replica(between?: Between): Promise<At>;
+  /** Another gateway; the first one leads. */
+  gateway(between?: Between): Promise<At>;
   /** Ends all of them. */
   close(): Promise<void>;
   /** Every record and every cursor is what it must be. */
@@ -51,7 +51,7 @@ export function setStage(): Stage {
     get server() {
       return server;
     },
-    replica: async (between = {}) => {
+    gateway: async (between = {}) => {
       const rig = await openRig(server.url, between);
       rigs.push(rig);
       return [rig.broker, rig.broker.openClient()];

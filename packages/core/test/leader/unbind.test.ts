@@ -1,6 +1,6 @@
 /**
  * A binding that is being undone: what was delivered by it comes again when it is handed back, and nothing that was
- * published after unbind-ok enters, however late a replica hears of any of it.
+ * published after unbind-ok enters, however late a gateway hears of any of it.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Entry } from "@amqp/topology";
@@ -16,7 +16,7 @@ const stage = setStage();
 
 test("what a lone process delivers while its write is on its way comes again when it is handed back", async () => {
   const gate = new Gate();
-  const [broker, session] = await stage.replica({ bucket: gate.bucket });
+  const [broker, session] = await stage.gateway({ bucket: gate.bucket });
   await bound(broker, session);
   const taker = await Taker.on(broker, session, "q");
   gate.isShut = true;
@@ -34,7 +34,7 @@ test("what a lone process delivers while its write is on its way comes again whe
   expect(await drain(broker, session, "q")).toEqual([]);
 });
 
-describe("with a leader, and a replica that hears of everything late", () => {
+describe("with a leader, and a gateway that hears of everything late", () => {
   let broker: LocalVirtualHost;
   let session: Client;
   let other: LocalVirtualHost;
@@ -45,8 +45,8 @@ describe("with a leader, and a replica that hears of everything late", () => {
 
   beforeAll(async () => {
     await stage.close();
-    [broker, session] = await stage.replica();
-    [other, theirs] = await stage.replica({ bucket: (bucket) => late(bucket, LATE, mayHear) });
+    [broker, session] = await stage.gateway();
+    [other, theirs] = await stage.gateway({ bucket: (bucket) => late(bucket, LATE, mayHear) });
   });
   beforeEach(async () => {
     await bound(broker, session);
@@ -57,7 +57,7 @@ describe("with a leader, and a replica that hears of everything late", () => {
     heard = "everything";
   });
 
-  /** Holds back from the other replica what it may not hear yet of the undoing. */
+  /** Holds back from the other gateway what it may not hear yet of the undoing. */
   async function mayHear({ key, value = Buffer.of() }: Entry): Promise<void> {
     const ends = key.startsWith("b.q.x.") && !Buffer.from(value).includes('"closing":true');
     await until(() => heard === "everything" || (heard === "the beginning" && !ends));

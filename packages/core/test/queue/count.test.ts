@@ -63,7 +63,7 @@ describe("ready", () => {
     }
   });
 
-  it("is exact while two replicas take messages and bindings change", async () => {
+  it("is exact while two gateways take messages and bindings change", async () => {
     const { site, name, cursor } = stage;
     const other = site.cursor(name);
     let ready = 0;

@@ -125,7 +125,7 @@ describe("a process that died", () => {
   });
 
   it.for([true, false])(
-    "spares messages that other replicas hold or acknowledge meanwhile: %s",
+    "spares messages that other gateways hold or acknowledge meanwhile: %s",
     async (acknowledges) => {
       await stage.publish(8);
       const [lost, other] = [new Client(3), new Client(3)];

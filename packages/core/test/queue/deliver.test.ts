@@ -109,7 +109,7 @@ describe("without acknowledgement", () => {
     expect(client.numbers).toEqual(numbers(500));
   });
 
-  // A connection holds its output during the lapse, and writes it afterwards unless another replica has recovered the queue.
+  // A connection holds its output during the lapse, and writes it afterwards unless another gateway has recovered the queue.
   it.each([
     [true, [0, 0]],
     [false, [0]],
@@ -162,7 +162,7 @@ describe("intervals", () => {
 });
 
 describe("a mirror that is behind", () => {
-  it("loses no message of another replica's binding, and keeps the order behind a waiting message", async () => {
+  it("loses no message of another gateway's binding, and keeps the order behind a waiting message", async () => {
     const other = await stage.site.otherTopology();
     const client = new Client(10_000);
     stage.subscribe(client);

@@ -201,7 +201,7 @@ describe("a queue that ends", () => {
   }
 
   it.each(["deleted", "close"] as const)(
-    "leaves nothing behind in NATS of a replica that only read it: %s",
+    "leaves nothing behind in NATS of a gateway that only read it: %s",
     async (end) => {
       const known = new Set<string>();
       const own = stage.site.cursorOn(stage.name, remembering(known));

@@ -164,7 +164,7 @@ it("a link carries any batch in frames within the limit, and notices a missing f
   });
   const batch = fc.array(fc.oneof(delivery, fc.constant({ type: "reclaim" })), { minLength: 1 });
   const property = fc.property(fc.array(batch, { minLength: 2 }), fc.nat(), (batches, lost) => {
-    const address = { from: "replica", queue: "q".repeat(255), queueId: 2 ** 52, session: 1 };
+    const address = { from: "gateway", queue: "q".repeat(255), queueId: 2 ** 52, session: 1 };
     const frames: Uint8Array[] = [];
     const sender = new Link<GatewayEvent>({ ...address, kind: TO_GATEWAY }, 1_024, (frame) => frames.push(frame));
     for (const events of batches) sender.send(events as OwnerEvent[]);

@@ -1,5 +1,5 @@
 /**
- * A real nats-server and topology for the queue's tests, with replicas that have only their queues. One site a test file; each test
+ * A real nats-server and topology for the queue's tests, with gateways that have only their queues. One site a test file; each test
  * takes names of its own.
  */
 
@@ -31,7 +31,7 @@ const QUIET = quietLog;
 
 export class Site {
   readonly #server: NatsServer;
-  /** The live replicas, by id. */
+  /** The live gateways, by id. */
   readonly cursors: Map<string, Cursor> = new Map();
   readonly owners = new OwnerRegistry((id) => this.cursors.has(id));
   /** The time that the queues see, while it stands still. */
@@ -148,7 +148,7 @@ export class Site {
     await topology.writeBinding({ queue, exchange, key, arguments: "" }, intervals, present);
   }
 
-  /** Another replica's mirror: the first one may be behind what is written through it. */
+  /** Another gateway's mirror: the first one may be behind what is written through it. */
   async otherTopology(): Promise<Topology> {
     return Topology.open(await openBucket(await this.#server.connect()), { root: "amqp", lost: () => {} });
   }
@@ -160,7 +160,7 @@ export class Site {
     await this.topology.writeBinding({ queue, exchange, key, arguments: "" }, intervals, present);
   }
 
-  /** A replica for that queue. `flaggedUpTo`: as a leader grants it after a crash. */
+  /** A gateway for that queue. `flaggedUpTo`: as a leader grants it after a crash. */
   cursor(name: string, flaggedUpTo = 0): Cursor {
     return new Cursor(this, name, this.js, flaggedUpTo);
   }
@@ -173,7 +173,7 @@ export class Site {
   abandon(cursor: Cursor): void {
     if (!this.cursors.delete(cursor.id)) return;
     cursor.queues.leaseLost();
-    for (const { queues } of this.cursors.values()) queues.replicaExpired(cursor.id);
+    for (const { queues } of this.cursors.values()) queues.gatewayExpired(cursor.id);
   }
 
   /** Messages whose bodies are the numbers from `first`; resolves when all are stored. */
@@ -206,7 +206,7 @@ export class Site {
   }
 }
 
-/** One queue on one replica. The replicas of a site reach each other within the process. */
+/** One queue on one gateway. The gateways of a site reach each other within the process. */
 export class Cursor {
   readonly id: string;
   readonly queues: LocalQueues;
@@ -214,7 +214,7 @@ export class Cursor {
   readonly #record: Queue;
 
   constructor(site: Site, name: string, jetstream: JetStream, flaggedUpTo: number) {
-    const id = `replica-${++site.lastId}`;
+    const id = `gateway-${++site.lastId}`;
     this.id = id;
     this.#site = site;
     this.#record = site.topology.queue(name) as Queue;
@@ -230,10 +230,10 @@ export class Cursor {
       presentId: (other) => (site.cursors.has(other) ? other : undefined),
       untilReturned: async () => undefined,
       maxPayload: 1024 * 1024,
-      send: (replica, frame) => void setImmediate(() => site.cursors.get(replica)?.queues.receive(frame)),
+      send: (gateway, frame) => void setImmediate(() => site.cursors.get(gateway)?.queues.receive(frame)),
       own: async (claim) => ({ replica: site.owners.claim(id, claim), flaggedUpTo }),
       handOver: async (claim, to) => site.owners.handOver(id, claim, to),
-      summon: async (replica, queue) => site.cursors.get(replica)?.queues.summoned(queue),
+      summon: async (gateway, queue) => site.cursors.get(gateway)?.queues.summoned(queue),
       disown: async () => true,
       bequeath: async (handovers) => {
         while ((await site.topology.writeFleet({ handovers })) === "conflict");

@@ -3,6 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
+import { Crashes } from "../../src/gateways/crashes.ts";
 import { NO_CHECKPOINT, type Range } from "../../src/ports/checkpoint.ts";
 import { UnstoredSettlements } from "../../src/queue/client/unstored.ts";
 import { CheckpointWriter } from "../../src/queue/owner/checkpoint-writer.ts";
@@ -11,7 +12,6 @@ import { inherit, toHandover } from "../../src/queue/owner/handover.ts";
 import { toOperations } from "../../src/queue/owner/operations.ts";
 import { Allowance } from "../../src/queue/owner/reader/allowance.ts";
 import type { Entry } from "../../src/queue/state/entities.ts";
-import { Crashes } from "../../src/replicas/crashes.ts";
 import { encodeCheckpoint, readCheckpoint } from "../../src/storage/checkpoints.ts";
 
 describe("a successor's checkpoint", () => {
@@ -330,7 +330,7 @@ it("a crash flags all messages, also before its record is written, and after a c
     fake({
       topology,
       jetstream: { lastSequence: async () => 9 },
-      replicas: { untilReturned: vi.fn(), owns: vi.fn() },
+      gateways: { untilReturned: vi.fn(), owns: vi.fn() },
       lifetime: { signal: new AbortController().signal },
       log: quietLog,
     }),

@@ -70,7 +70,7 @@ describe("above a message that a client holds", () => {
     await connection.close();
   }
 
-  test("what was held, was requeued, or is another queue's stays, on whichever replica the clients are", async () => {
+  test("what was held, was requeued, or is another queue's stays, on whichever gateway the clients are", async () => {
     const [first, second] = rigs as [Rig, Rig];
     const [here, there] = [first.broker.openClient(), second.broker.openClient()];
     await first.broker.declareExchange(exchangeSpec("x", "topic"));
@@ -100,7 +100,7 @@ describe("above a message that a client holds", () => {
     await soon(first, 12);
     for (const worker of workers) await worker.subscription?.cancel();
     for (const delivery of held()) delivery.settle("requeue");
-    // A requeue is not answered, so another replica may look before it has arrived.
+    // A requeue is not answered, so another gateway may look before it has arrived.
     const again: string[] = [];
     const get = async (): Promise<string[]> => {
       again.push(...(await drain(first.broker, here, "work")));

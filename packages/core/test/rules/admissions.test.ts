@@ -67,7 +67,7 @@ it.for([
       { id: "self", connections: 1 },
       { id: "other", connections: 2 },
     ];
-    const context = { replicas: { self: "self" }, topology: { settings: () => ({ metadata: { maxConnections } }) } };
+    const context = { gateways: { self: "self" }, topology: { settings: () => ({ metadata: { maxConnections } }) } };
     const limit = new VirtualHostConnectionLimit(
       fake({
         context,

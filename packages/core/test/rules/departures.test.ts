@@ -1,7 +1,7 @@
 // What a gateway concludes from the bucket's log about the gateways that have left.
 import { natsNow } from "@amqp/jetstream/util";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { Departures } from "../../src/replicas/departures.ts";
+import { Departures } from "../../src/gateways/departures.ts";
 
 const NEVER = Number.NEGATIVE_INFINITY;
 type Step = (departures: Departures) => void;

@@ -7,9 +7,9 @@ import { Lifetime } from "@amqp/util";
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { fake } from "../../../../e2e/harness/fake.ts";
-import { LeaseWatch } from "../../src/replicas/lease-watch.ts";
-import { ServingTime } from "../../src/replicas/serving-time.ts";
-import { Verdicts } from "../../src/replicas/verdicts.ts";
+import { LeaseWatch } from "../../src/gateways/lease-watch.ts";
+import { ServingTime } from "../../src/gateways/serving-time.ts";
+import { Verdicts } from "../../src/gateways/verdicts.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -19,13 +19,13 @@ function watching(prefix = "") {
   const expire = vi.fn(async () => 1);
   const watch = new LeaseWatch(fake<Bucket>({ expire }), console);
   const alive = new Set<string>();
-  const replicas = {
+  const gateways = {
     owns: (id: string) => alive.has(id),
     isVisiting: false,
     latestAbsenceAt: -1,
     hasReturnedPeer: false,
   };
-  const verdicts = new Verdicts({ watch, prefix, replicas, lifetime: new Lifetime(), decided: () => undefined });
+  const verdicts = new Verdicts({ watch, prefix, gateways, lifetime: new Lifetime(), decided: () => undefined });
   let revision = 0;
   return {
     verdicts,
@@ -163,7 +163,7 @@ it("only one file issues verdicts, and only the functions that demand one begin 
     .sort()
     .map((file) => ({ file: file.replaceAll(sep, "/"), text: readFileSync(join(cwd, file), "utf8") }));
   const filesWith = (pattern: RegExp) => sources.filter(({ text }) => pattern.test(text)).map(({ file }) => file);
-  expect(filesWith(/\bas Verdict\b/)).toEqual(["core/src/replicas/verdicts.ts"]);
+  expect(filesWith(/\bas Verdict\b/)).toEqual(["core/src/gateways/verdicts.ts"]);
   expect(filesWith(/state: "deleting"|isEnding: true|topology\.remove(Queue|Exchange)\(/)).toEqual([
     "core/src/leader/exchanges.ts",
     "core/src/leader/queue-lifecycle.ts",

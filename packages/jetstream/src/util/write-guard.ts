@@ -2,7 +2,7 @@
  * Checks whether the writes gathered in a tick of the event loop may still be sent when the tick ends. It lets the outbox of a
  * client's connection, and the NATS connection that carries acknowledgements, gather writes without knowing about leases.
  *
- * A replica checks its lease for each message, but writes at the end of the tick. A process that is stopped in between
+ * A gateway checks its lease for each message, but writes at the end of the tick. A process that is stopped in between
  * (SIGSTOP, a long garbage collection) would deliver and acknowledge messages that another gateway has meanwhile requeued
  * and given to other clients (measured: up to 296 deliveries, in one of ten stops under load).
  */

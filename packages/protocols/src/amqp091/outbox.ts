@@ -1,6 +1,6 @@
 /**
  * A connection's output buffer. All output goes through it in call order and is written once per tick of the event loop, unless
- * it contains deliveries and this replica has lost its lease. It also tracks the unsent bytes and the socket's credit.
+ * it contains deliveries and this gateway has lost its lease. It also tracks the unsent bytes and the socket's credit.
  */
 
 import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";

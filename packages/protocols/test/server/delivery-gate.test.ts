@@ -1,4 +1,4 @@
-// A delivery is written only under a lease, and never after another replica may have requeued it.
+// A delivery is written only under a lease, and never after another gateway may have requeued it.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { DeliveryGate } from "../../src/server/delivery-gate.ts";

@@ -1,4 +1,4 @@
-// The entities that this replica serves, by address. They follow their records: a new entity is served at once, a change applies
+// The entities that this gateway serves, by address. They follow their records: a new entity is served at once, a change applies
 // to open links, and a deletion ends them.
 
 import { ErrorCondition } from "@amqp/codec10";
@@ -52,7 +52,7 @@ interface Entity {
 
 /** Longer than any valid path, and short enough for a NATS request. */
 const MAX_PATH_CHARS = 512;
-/** How long a temporary entity outlives a replica that has died or lost NATS. */
+/** How long a temporary entity outlives a gateway that has died or lost NATS. */
 const UNKEPT_LIMIT_MS = 50_000;
 const DEAD_LETTERS = "$DeadLetterQueue";
 const TRANSFER_DEAD_LETTERS = "$Transfer/$DeadLetterQueue";
@@ -93,7 +93,7 @@ export class Entities {
     return this.#nodes.get(path);
   }
 
-  /** Like {@link find}, but also finds an entity that another replica has just created. */
+  /** Like {@link find}, but also finds an entity that another gateway has just created. */
   async read(path: string): Promise<Node | undefined> {
     if (!this.#nodes.has(path) && path.length <= MAX_PATH_CHARS) await this.#records.read(path.replace(/\/\$.*$/s, ""));
     return this.find(path);
@@ -164,7 +164,7 @@ export class Entities {
     if (this.#isForwarding && hasMoreRoom) this.#resumeForwardingTo(path);
   }
 
-  /** When the entity was last used on this replica, a topic also through its subscriptions; undefined for never. */
+  /** When the entity was last used on this gateway, a topic also through its subscriptions; undefined for never. */
   usedAt(path: string, now: number): number | undefined {
     if (this.#records.get(path)?.isTemporary === true) return this.keepers.has(path) ? now : undefined;
     const used = this.#linksOf(path).flatMap((links) => links.usedAt(now) ?? []);

@@ -2,7 +2,7 @@
 // it has scheduled messages; a topic by its own links and those of its subscriptions; a subscription only by links, not by sends
 // to its topic. A forwarding entity is always in use, and a change counts as use.
 //
-// Once a minute, and when it stops, every replica stores which entities it has served. Before a deletion it asks the others and reads
+// Once a minute, and when it stops, every gateway stores which entities it has served. Before a deletion it asks the others and reads
 // the stored use. Core's verdicts decide how much of the time since the last use counts.
 
 import type { Log, UseVerdicts, Verdict } from "@amqp/core/ports";
@@ -28,11 +28,11 @@ const CLOCK_STEP_MS = 5_000;
 
 export class IdleEntities {
   readonly #options: IdleOptions;
-  /** The earliest time since which each entity may be idle. Nothing is known from before this replica started. */
+  /** The earliest time since which each entity may be idle. Nothing is known from before this gateway started. */
   readonly #since: Map<string, number> = new Map<string, number>();
   /** The times at which each entity and its subscriptions were changed, as of the last sweep. After a step of the clock, a new one may be the lowest. */
   readonly #changes: Map<string, ReadonlySet<number>> = new Map();
-  /** This replica's uses before this time are stored. */
+  /** This gateway's uses before this time are stored. */
   #storedAt: number = Number.NEGATIVE_INFINITY;
   /** NATS's clock minus the monotonic one, when they were last compared. */
   #clockOffsetMs: number = Number.POSITIVE_INFINITY;
@@ -41,7 +41,7 @@ export class IdleEntities {
     this.#options = options;
   }
 
-  /** The entity's idle time on this replica in milliseconds; undefined if it was never used here. */
+  /** The entity's idle time on this gateway in milliseconds; undefined if it was never used here. */
   idle(path: string): number | undefined {
     const { entities, verdicts, now } = this.#options;
     const usedAt = entities.usedAt(path, now());
@@ -55,7 +55,7 @@ export class IdleEntities {
     if (verdict !== undefined) await deleteEntity(path, records, store, { verdict });
   }
 
-  /** Stores this replica's uses since the last call. A temporary entity lives only by its links. */
+  /** Stores this gateway's uses since the last call. A temporary entity lives only by its links. */
   async storeUses(): Promise<void> {
     const { entities, records, store, now } = this.#options;
     const start = now();
@@ -107,12 +107,12 @@ export class IdleEntities {
     }
   }
 
-  /** Resolves to a verdict if the entity is idle here and on the other replicas, including those that have stopped. */
+  /** Resolves to a verdict if the entity is idle here and on the other gateways, including those that have stopped. */
   async #judge(path: string, limit: number): Promise<Verdict | undefined> {
     const { store, records, verdicts, now } = this.#options;
     const since = (): number => this.#since.get(path) ?? now();
     if (verdicts.idle(since(), limit) === undefined) return undefined;
-    // Asked first, because a replica that stops has stored its uses before it is excused.
+    // Asked first, because a gateway that stops has stored its uses before it is excused.
     let idle = await store.idle(path, limit);
     if (idle === undefined) return undefined;
     if (idle >= limit && records.get(path)?.isTemporary !== true) idle = Math.min(idle, await this.#storedIdle(path));

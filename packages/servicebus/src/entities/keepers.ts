@@ -1,9 +1,9 @@
-// The links of this replica that keep a JMS entity: the link that created a temporary queue or topic, and the consumers of a
-// subscription. A temporary entity is deleted with its last keeper on any replica, or by idle.ts if that replica has died.
+// The links of this gateway that keep a JMS entity: the link that created a temporary queue or topic, and the consumers of a
+// subscription. A temporary entity is deleted with its last keeper on any gateway, or by idle.ts if that gateway has died.
 import { KeyedMutex } from "@amqp/util";
 
 export class Keepers {
-  /** Orders the creation and deletion of entities on this replica. */
+  /** Orders the creation and deletion of entities on this gateway. */
   readonly changes: KeyedMutex = new KeyedMutex();
   /** By path, each link with its connection. */
   readonly #links: Map<string, Map<object, object>> = new Map();

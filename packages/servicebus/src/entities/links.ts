@@ -1,4 +1,4 @@
-// This replica's links to one entity. They are detached when it is deleted or disabled, and show whether it is in use.
+// This gateway's links to one entity. They are detached when it is deleted or disabled, and show whether it is in use.
 
 import { type ErrorInput, errorOf, type Link } from "@amqp/engine10";
 import { afterSteps, toNatsTime } from "@amqp/jetstream/util";

@@ -1,4 +1,4 @@
-// The records of all entities: one stream message each, written by both the entity file and administration. Every replica caches
+// The records of all entities: one stream message each, written by both the entity file and administration. Every gateway caches
 // all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
 // of several concurrent writers wins.
 
@@ -57,7 +57,7 @@ export class EntityRecords implements Described {
   readonly #byTopic: Map<string, Set<string>> = new Map<string, Set<string>>();
   #version = 0;
   readonly #turns: KeyedMutex = new KeyedMutex();
-  /** Counts the writes and announcements that failed, and so may have left a record that other replicas do not know. */
+  /** Counts the writes and announcements that failed, and so may have left a record that other gateways do not know. */
   #failures = 0;
   #announcedFailures = 0;
   /** The stream's first sequence at the latest check for a purge. */
@@ -166,7 +166,7 @@ export class EntityRecords implements Described {
     );
   }
 
-  /** After a failed change, has all replicas read the records again. */
+  /** After a failed change, has all gateways read the records again. */
   async announceUnconfirmed(): Promise<void> {
     const failures = this.#failures;
     if (failures === this.#announcedFailures) return;
@@ -175,7 +175,7 @@ export class EntityRecords implements Described {
     this.#announcedFailures = failures;
   }
 
-  /** Runs a change of a record after this replica's earlier ones, with which it would only conflict. */
+  /** Runs a change of a record after this gateway's earlier ones, with which it would only conflict. */
   inTurn<T>(path: string, change: () => Promise<T>): Promise<T> {
     return this.#turns.run(path, change);
   }
@@ -206,7 +206,7 @@ export class EntityRecords implements Described {
     }
   }
 
-  /** Another replica says that the record of a path has changed; undefined: any may have. */
+  /** Another gateway says that the record of a path has changed; undefined: any may have. */
   async follow(path: string | undefined): Promise<void> {
     await (path === undefined ? this.open() : this.#read(path));
   }

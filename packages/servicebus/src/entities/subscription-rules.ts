@@ -1,4 +1,4 @@
-// Changes the rules in a subscription's record. Changes take turns here, and are retried after those of other replicas, so
+// Changes the rules in a subscription's record. Changes take turns here, and are retried after those of other gateways, so
 // none undoes another.
 
 import { natsNow } from "@amqp/jetstream/util";

@@ -134,7 +134,7 @@ export class JmsEntities {
         spelled,
         nameOf(isPrivate ? { ...subscription, name: randomUUID() } : subscription),
       );
-      // Before the other replicas are asked, so that two of them cannot both find it unused.
+      // Before the other gateways are asked, so that two of them cannot both find it unused.
       this.#keep(link, path, name);
       if (present !== undefined && plan.action === "recreate") await this.#delete(present, link);
       if (plan.action !== "use") {
@@ -252,7 +252,7 @@ export class JmsEntities {
     });
   }
 
-  /** Checks whether a link on any replica keeps the entity. Also true if a silent replica may keep the entity. */
+  /** Checks whether a link on any gateway keeps the entity. Also true if a silent gateway may keep the entity. */
   async #mayBeKept(path: string, except?: Link, terms: QuestionTerms = { graceMs: RETURN_GRACE_MS }): Promise<boolean> {
     const { entities, store } = this.#shared;
     return (

@@ -192,7 +192,7 @@ async function run({ operation: name, body, transaction }: Request, options: Man
       return await held.queue.settlement.renew(held);
     },
     settle: async (token, outcome) => {
-      // A commit needs its locks on this replica.
+      // A commit needs its locks on this gateway.
       const held = await find(token, transaction === undefined ? toAction(outcome) : { action: "hand-over" });
       if (typeof held === "boolean") return held;
       jobs.add(held);

@@ -33,7 +33,7 @@ export interface NewMessage {
   readonly reroute?: (claimRoom: ClaimRoom) => readonly NewMessage[];
   /** Of a scheduled message: returns the copies that it would become now. They must fit beside it. */
   readonly dueCopies?: () => readonly NewMessage[];
-  /** Receives its sequence. Not called for a duplicate, nor if another replica or an unanswered attempt has stored it. */
+  /** Receives its sequence. Not called for a duplicate, nor if another gateway or an unanswered attempt has stored it. */
   readonly onStored?: (sequence: number) => void;
 }
 

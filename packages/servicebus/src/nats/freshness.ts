@@ -31,7 +31,7 @@ export class Freshness {
   }
 
   /**
-   * Reads the records that this replica has missed.
+   * Reads the records that this gateway has missed.
    * Undefined if the records are up to date; otherwise resolves when they are. Concurrent calls share the work.
    */
   catchUp(): Promise<void> | undefined {

@@ -1,6 +1,6 @@
 // Stores a write that exceeds one atomic batch, such as a transaction's copies for many subscriptions. One batch stores the copies in
 // compact form, as a journal, with a cursor and the rest of the write. Further batches store the copies themselves, and each advances
-// the cursor on condition that nobody else has. So any replica can finish the write, and each copy is stored once and in order.
+// the cursor on condition that nobody else has. So any gateway can finish the write, and each copy is stored once and in order.
 
 import { randomBytes } from "node:crypto";
 import { isUnanswered } from "@amqp/core/ports";
@@ -53,7 +53,7 @@ export class Journal {
   isServed: (subject: string) => boolean = () => true;
   readonly #store: JournalStore;
   readonly #appendBatch: AppendBatch;
-  /** The cursor subjects of this replica's writes in progress. */
+  /** The cursor subjects of this gateway's writes in progress. */
   readonly #writing: Set<string> = new Set();
 
   constructor(store: JournalStore, appendBatch: AppendBatch) {
@@ -95,7 +95,7 @@ export class Journal {
     }
   }
 
-  /** Finishes the writes whose cursors have not moved for that long, because their replica has died or given up. */
+  /** Finishes the writes whose cursors have not moved for that long, because their gateway has died or given up. */
   async recover(idleMs: number): Promise<void> {
     for (const subject of (await this.#store.subjects(`${this.#store.root}.$journal.>`)).keys()) {
       if (!CURSOR_SUBJECT.test(subject)) continue;
@@ -107,7 +107,7 @@ export class Journal {
         partsOf(subject, cursor).map(async (part) => (await this.#store.get({ last_by_subj: part }))?.payload ?? []),
       );
       if (cursor.stored === null) await this.#delete(subject, cursor);
-      // Otherwise another replica has just finished.
+      // Otherwise another gateway has just finished.
       else if (parts.every(({ length }) => length > 0))
         await this.#finish(subject, cursor, decodeJournal(Buffer.concat(parts.flat())));
     }
@@ -139,7 +139,7 @@ export class Journal {
     await this.#delete(subject, cursor).catch(() => undefined);
   }
 
-  /** A deposed leader can miss the cursor, so only a write proves that another replica has finished and deleted it. */
+  /** A deposed leader can miss the cursor, so only a write proves that another gateway has finished and deleted it. */
   async #readCursor(subject: string, parts: number): Promise<Cursor> {
     const stored = await this.#store.get({ last_by_subj: subject });
     if (stored !== undefined) return toCursor(stored);
@@ -193,7 +193,7 @@ function isCopy(message: NewMessage): boolean {
   );
 }
 
-/** Gives each mark a payload by which every replica tells it from the mark of another message with the same id. */
+/** Gives each mark a payload by which every gateway tells it from the mark of another message with the same id. */
 function withNamedMarks(copies: readonly NewMessage[], subject: string): readonly NewMessage[] {
   const named = new Map(
     marksOf(copies).map((mark, at) => [mark, { ...mark, payload: Buffer.from(`${subject}.${at}`) }]),

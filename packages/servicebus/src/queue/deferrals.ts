@@ -1,4 +1,4 @@
-// Finds a session's next message that is not deferred. A session's deferred message never becomes receivable again, so any replica
+// Finds a session's next message that is not deferred. A session's deferred message never becomes receivable again, so any gateway
 // of the stream may report it, and a gateway passes the deferred messages at the start of a session only once.
 import type { StoredMessage } from "@amqp/jetstream";
 import type { Store } from "../nats/store.ts";

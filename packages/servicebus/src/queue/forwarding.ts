@@ -11,7 +11,7 @@ import { type DeadLetterReason, sessionFailure } from "./dead-letter-reason.ts";
 import type { Records } from "./records.ts";
 import { type Route, routed, type Target } from "./target.ts";
 
-/** The record of a republished message must outlive another replica's attempt to republish the same message. */
+/** The record of a republished message must outlive another gateway's attempt to republish the same message. */
 const MOVED_RECORD_TTL_MS = 3_600_000;
 
 const HOP_LIMIT_REASON = "MaxTransferHopCountExceeded";
@@ -147,7 +147,7 @@ export class Forwarding {
     }
   }
 
-  /** Any replica may have left a dead letter here, so a dead-letter queue is always checked. */
+  /** Any gateway may have left a dead letter here, so a dead-letter queue is always checked. */
   async forwardPending(): Promise<void> {
     const { deadLetters, active } = this.#queue;
     const hasDeadLetters =
@@ -192,7 +192,7 @@ export class Forwarding {
     }
   }
 
-  /** Replaces a message by its forwarded copies. False if the message's record has changed meanwhile. If several replicas try, only one stores the copies. */
+  /** Replaces a message by its forwarded copies. False if the message's record has changed meanwhile. If several gateways try, only one stores the copies. */
   async #replace(sequence: number): Promise<boolean> {
     await this.#store.catchUp();
     // Read the record first, because it is deleted after the message.

@@ -1,6 +1,6 @@
 // Finds the sessions of a queue that have a receivable message and no holder. Only a new message can make a session receivable,
 // so the queue is read once, in order and no further than needed. A session that has only deferred messages is forgotten.
-// Arrivals wake the waiting clients. Nothing reports the end of another replica's lease, so leases are polled while candidates are held.
+// Arrivals wake the waiting clients. Nothing reports the end of another gateway's lease, so leases are polled while candidates are held.
 import { MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import { atMost } from "@amqp/util";
@@ -8,7 +8,7 @@ import type { Store } from "../nats/store.ts";
 import type { Deferrals } from "./deferrals.ts";
 import type { Records } from "./records.ts";
 
-/** A shorter interval finds a session that another replica has released sooner, and lists the leases more often. */
+/** A shorter interval finds a session that another gateway has released sooner, and lists the leases more often. */
 const POLL_INTERVAL_MS = 250;
 /** The messages read at once, without and with known candidates. A small page answers sooner, and a large one saves requests. */
 const FIRST_PAGE_MESSAGES = 100;
@@ -27,7 +27,7 @@ export interface SessionSearch {
   readonly deferrals: Deferrals;
   /** Matches the messages of all sessions. */
   readonly filter: string;
-  /** The subjects of the sessions that a client of any replica holds. */
+  /** The subjects of the sessions that a client of any gateway holds. */
   heldSubjects(): Promise<ReadonlySet<string>>;
 }
 
@@ -76,7 +76,7 @@ export class FreeSessions {
     this.#waiting.delete(wake);
   }
 
-  /** Offers a session that a client of this replica has released, if it still has a receivable message. */
+  /** Offers a session that a client of this gateway has released, if it still has a receivable message. */
   async released(subject: string): Promise<void> {
     if (await this.#check(subject)) this.#offer(subject);
   }

@@ -1,5 +1,5 @@
 // Locks that no JetStream consumer tracks: on sessions, and on deferred messages, which are received by sequence number. A
-// lease is a stream message that is written only if absent, so by one replica, and that expires with the lock.
+// lease is a stream message that is written only if absent, so by one gateway, and that expires with the lock.
 // Its payload is a token of its holder, by which a write whose answer was lost is recognised.
 
 import { randomBytes } from "node:crypto";
@@ -43,7 +43,7 @@ export class Leases {
     this.#durationMs = durationMs;
   }
 
-  /** Takes a lease, or resolves to false if another client holds it. With `token`, another replica can {@link adopt} it. */
+  /** Takes a lease, or resolves to false if another client holds it. With `token`, another gateway can {@link adopt} it. */
   take(key: string | number, token: Uint8Array = randomBytes(TOKEN_BYTES)): Promise<boolean> {
     const lease: Lease = { sequence: 0, payload: token };
     return this.#writes.run(`${key}`, async () => {
@@ -55,13 +55,13 @@ export class Leases {
     });
   }
 
-  /** Continues a lease of another replica; false if it has ended, or was taken with another token. */
+  /** Continues a lease of another gateway; false if it has ended, or was taken with another token. */
   async adopt(key: number, token: Uint8Array): Promise<boolean> {
     const lease = await this.#read(`${key}`, token);
     return lease !== undefined && (await this.#write(`${key}`, lease));
   }
 
-  /** Forgets a held lease if another replica has written it since, and resolves to whether that is so. */
+  /** Forgets a held lease if another gateway has written it since, and resolves to whether that is so. */
   async yieldIfTakenOver(key: number): Promise<boolean> {
     const lease = this.#held.get(`${key}`);
     const stored = await this.#store.get({ last_by_subj: `${this.#subject}.${key}` });
@@ -86,7 +86,7 @@ export class Leases {
     const lease = this.#held.get(key);
     if (lease === undefined) return false;
     if (await this.#write(key, lease)) return true;
-    // An unanswered write was stored, or the client has renewed through another replica.
+    // An unanswered write was stored, or the client has renewed through another gateway.
     const stored = await this.#read(key, lease.payload);
     return stored !== undefined && (await this.#write(key, stored));
   }
@@ -107,7 +107,7 @@ export class Leases {
     });
   }
 
-  /** The keys of the current leases of all replicas. */
+  /** The keys of the current leases of all gateways. */
   async list(): Promise<ReadonlySet<string>> {
     const subjects = await this.#store.subjects(`${this.#subject}.*`);
     return new Set([...subjects.keys()].map((subject) => subject.slice(this.#subject.length + 1)));
@@ -151,7 +151,7 @@ export class Leases {
     return stored !== undefined;
   }
 
-  /** Purges only up to this write: the lease may have expired and been taken by another replica. */
+  /** Purges only up to this write: the lease may have expired and been taken by another gateway. */
   #purge(key: string, { sequence }: Lease): Promise<void> {
     return this.#store.purge(`${this.#subject}.${key}`, sequence + 1);
   }

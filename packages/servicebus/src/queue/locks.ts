@@ -1,9 +1,9 @@
-// The message locks of one queue on this replica, by token. A lock that is not renewed expires, and is then reported as
+// The message locks of one queue on this gateway, by token. A lock that is not renewed expires, and is then reported as
 // lost.
 // The token is the delivery-tag. It allows settling the message over any link, so it must be unguessable. Clients that
 // follow .NET's GUID layout reorder its first eight bytes in requests, so those are random but symmetric under that
 // reordering. Two bytes identify the state of the message, and the last six are its sequence, so that another
-// replica can adopt the lock.
+// gateway can adopt the lock.
 import { randomFillSync } from "node:crypto";
 
 export const LOCK_LOST = "com.microsoft:message-lock-lost";

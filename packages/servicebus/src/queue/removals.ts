@@ -1,10 +1,10 @@
 // Deletes the settled messages of one queue. Single deletions cost nats-server more than all other work on a message, while
 // a purge up to a sequence costs as much as two deletions. So a range is purged if it certainly holds only settled messages:
-//   - this replica received them consecutively (the consumer numbers its deliveries across all replicas);
+//   - this gateway received them consecutively (the consumer numbers its deliveries across all gateways);
 //   - the stream has no earlier message of the queue;
 //   - all of them are to be deleted.
 // A purge also makes the server forget pending redeliveries until their ack wait ends. So there is no purge between a NAK
-// and the deletion of that message, and none while other replicas run, because their NAKs are unknown here.
+// and the deletion of that message, and none while other gateways run, because their NAKs are unknown here.
 // The server also requeues a message that it could not send to a pull, and presents it as a first delivery again.
 import type { Delivery } from "@amqp/jetstream/internal";
 import { unansweredDeletion } from "@amqp/jetstream/internal";
@@ -68,7 +68,7 @@ export class Removals {
     this.#subject = subject;
   }
 
-  /** Records a delivery. Must be called for each delivery, in order. A gap is a delivery to another replica, or one that the server took back. */
+  /** Records a delivery. Must be called for each delivery, in order. A gap is a delivery to another gateway, or one that the server took back. */
   delivered({ sequence, deliverySequence, attempts }: Delivery): void {
     const { restarts } = this.#store;
     const gap = deliverySequence - this.#delivery - 1;

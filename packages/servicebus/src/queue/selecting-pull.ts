@@ -140,7 +140,7 @@ export class SelectingPull {
     const end = performance.now() < until ? from : Number.POSITIVE_INFINITY;
     const others = sequences.filter((sequence) => sequence < end && settlement.holderOf(sequence) === undefined);
     if (others.length === 0) return [];
-    // The consumer does not deliver a message that a silent replica holds, so an incomplete answer only costs a pass.
+    // The consumer does not deliver a message that a silent gateway holds, so an incomplete answer only costs a pass.
     const held = new Set((await this.#store.holders.heldAnywhere(subject, others, { graceMs: 0 })).held);
     const free: number[] = [];
     const unheld = others.filter((sequence) => !held.has(sequence));

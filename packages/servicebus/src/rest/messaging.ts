@@ -1,5 +1,5 @@
-// Azure's REST messaging on one entity, without its HTTP. A lock lives on the replica that delivered the message, and the client's
-// next request may reach another replica, which then relays it.
+// Azure's REST messaging on one entity, without its HTTP. A lock lives on the gateway that delivered the message, and the client's
+// next request may reach another gateway, which then relays it.
 
 import { CodecError, Message } from "@amqp/codec10";
 import { isUnanswered } from "@amqp/core/ports";

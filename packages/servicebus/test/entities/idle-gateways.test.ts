@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startNats } from "../../../../e2e/harness/nats-server.ts";
+import { openBusGateway } from "../../../../e2e/harness/servicebus/bus-gateway.ts";
 import { connect } from "../../../../e2e/harness/servicebus/namespace.ts";
-import { openReplica } from "../../../../e2e/harness/servicebus/replica.ts";
 import { Entities } from "../../src/entities/entities.ts";
 import { EntityStream } from "../../src/entity-stream.ts";
 
@@ -16,14 +16,14 @@ it.for(["a stopped gateway", "a deleted subscription", "a queue's schedule", "a 
     vi.spyOn(Entities.prototype, "idleLimits").mockReturnValue(new Map([["used", LIMIT_MS]]));
     const opened = vi.spyOn(EntityStream, "open");
     const { url } = await startNats();
-    const { administration, connection } = await openReplica(url);
+    const { administration, connection } = await openBusGateway(url);
     const stream: EntityStream = await opened.mock.results[0]?.value;
     const isTopic = /subscription|topic/.test(way);
     await administration.create(isTopic ? "topic" : "queue", "used", {});
     if (isTopic)
       for (const name of ["a", "b"]) await administration.create("subscription", `used/Subscriptions/${name}`, {});
     await stream.idle.sweep();
-    const other = way === "a stopped gateway" ? await openReplica(url) : undefined;
+    const other = way === "a stopped gateway" ? await openBusGateway(url) : undefined;
     const client = connect(other?.connection ?? connection);
     const usedAt = Date.now() + LIMIT_MS;
     if (way.endsWith("schedule")) await client.createSender("used").scheduleMessages({ body: 1 }, new Date(usedAt));

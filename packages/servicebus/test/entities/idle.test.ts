@@ -1,4 +1,4 @@
-// AutoDeleteOnIdle on two replicas, with a clock of their own.
+// AutoDeleteOnIdle on two gateways, with a clock of their own.
 
 import type { Link } from "@amqp/engine10";
 import { connect } from "@nats-io/transport-node";
@@ -6,8 +6,8 @@ import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { releaseAll } from "../../../../e2e/harness/owned.ts";
+import { Verdicts, type VerdictsParts } from "../../../core/src/gateways/verdicts.ts";
 import type { Gateways } from "../../../core/src/ports/gateways.ts";
-import { Verdicts, type VerdictsParts } from "../../../core/src/replicas/verdicts.ts";
 import { pathOf } from "../../src/descriptions/addresses.ts";
 import { Entities } from "../../src/entities/entities.ts";
 import { IDLE_SWEEP_INTERVAL_MS, IdleEntities } from "../../src/entities/idle.ts";
@@ -16,7 +16,7 @@ import { Store } from "../../src/nats/store.ts";
 
 const log = quietLog;
 
-interface Replica {
+interface LocalGateway {
   readonly store: Store;
   readonly records: EntityRecords;
   readonly entities: Entities;
@@ -26,18 +26,18 @@ interface Replica {
 
 let nats: NatsServer;
 let now = Math.ceil(performance.now()) + 1_000_000;
-let replicas: [Replica, Replica];
+let gateways: [LocalGateway, LocalGateway];
 
 const running = new Map<string, EntityRecords>();
-/** When the leases of silent replicas ended. */
+/** When the leases of silent gateways ended. */
 const absences = new Map<string, number>();
 
 /** All of the test's time counts, except for that before `servingFrom`. */
 let servingFrom = 0;
 const verdicts = new Verdicts(
   fake<VerdictsParts>({
-    watch: { time: { since: (start: number) => now - Math.max(start, servingFrom) }, replicas: () => new Map() },
-    replicas: { latestAbsenceAt: 0, isVisiting: false },
+    watch: { time: { since: (start: number) => now - Math.max(start, servingFrom) }, gateways: () => new Map() },
+    gateways: { latestAbsenceAt: 0, isVisiting: false },
     prefix: "",
   }),
 );
@@ -67,7 +67,7 @@ function gatewaysOf(lease: string): Gateways {
   };
 }
 
-async function open(): Promise<Replica> {
+async function open(): Promise<LocalGateway> {
   const [publishing, delivering] = [await connect({ servers: nats.url }), await connect({ servers: nats.url })];
   const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 30_000, log });
   await store.open();
@@ -93,7 +93,7 @@ beforeAll(async () => {
 });
 beforeEach(async () => {
   const both = [await open(), await open()] as const;
-  replicas = [...both];
+  gateways = [...both];
   absences.clear();
   return async () => {
     await Promise.all(both.map(({ close }) => close()));
@@ -110,39 +110,39 @@ async function make(kind: EntityRecord["kind"], path: string, properties = {}): 
     rules: [],
     ...times,
   };
-  expect(await replicas[0].records.write(record, undefined)).toBe(true);
+  expect(await gateways[0].records.write(record, undefined)).toBe(true);
 }
 
-/** Lets time pass, in which both replicas look for idle entities; the paths of those that are left. */
+/** Lets time pass, in which both gateways look for idle entities; the paths of those that are left. */
 async function pass(minutes: number): Promise<readonly string[]> {
   for (let passed = 0; passed < minutes; passed++) {
     now += IDLE_SWEEP_INTERVAL_MS;
-    for (const { idle } of replicas) await idle.sweep();
+    for (const { idle } of gateways) await idle.sweep();
   }
-  return replicas[1].records.all.map(({ path }) => path);
+  return gateways[1].records.all.map(({ path }) => path);
 }
 
-/** A client uses an entity, at one replica, until it detaches. */
-function use(replica: Replica, path: string): () => void {
+/** A client uses an entity, at one gateway, until it detaches. */
+function use(gateway: LocalGateway, path: string): () => void {
   const link = { detached: false, detach: () => undefined, context: undefined };
-  replica.entities.find(pathOf(path))?.links.add(fake<Link>(link), "Listen");
+  gateway.entities.find(pathOf(path))?.links.add(fake<Link>(link), "Listen");
   return () => {
     link.detached = true;
   };
 }
 
-it("an entity is deleted once no replica has had a client for its idle time, and not before", async () => {
+it("an entity is deleted once no gateway has had a client for its idle time, and not before", async () => {
   await make("queue", "idle");
   await make("queue", "used");
   await make("queue", "kept", { AutoDeleteOnIdle: "P1D" });
-  const detach = use(replicas[1], "used");
+  const detach = use(gateways[1], "used");
   expect(await pass(4)).toEqual(["idle", "kept", "used"]);
   expect(await pass(3)).toEqual(["kept", "used"]);
   expect(await pass(10)).toEqual(["kept", "used"]);
   detach();
   expect(await pass(4)).toEqual(["kept", "used"]);
   expect(await pass(3)).toEqual(["kept"]);
-  expect(replicas[0].entities.find("used")).toBeUndefined();
+  expect(gateways[0].entities.find("used")).toBeUndefined();
 });
 
 it("a topic is used by its subscriptions' clients, and a forwarding entity is never idle", async () => {
@@ -151,7 +151,7 @@ it("a topic is used by its subscriptions' clients, and a forwarding entity is ne
   await make("subscription", "topic/Subscriptions/read", { AutoDeleteOnIdle: "P1D" });
   await make("subscription", "topic/Subscriptions/unread");
   await make("subscription", "topic/Subscriptions/forwards", { ForwardTo: "target" });
-  const detach = use(replicas[0], "topic/Subscriptions/read");
+  const detach = use(gateways[0], "topic/Subscriptions/read");
   const left = await pass(20);
   expect(left.filter((path) => path.startsWith("topic"))).toEqual([
     "topic",
@@ -160,11 +160,11 @@ it("a topic is used by its subscriptions' clients, and a forwarding entity is ne
   ]);
   detach();
   expect(await pass(8)).toContain("topic");
-  await replicas[0].records.remove(["topic/subscriptions/forwards"]);
+  await gateways[0].records.remove(["topic/subscriptions/forwards"]);
   expect((await pass(8)).filter((path) => path.startsWith("topic"))).toEqual([]);
 });
 
-it("a temporary queue ends when no replica has the link that created it, although others still send to it", async () => {
+it("a temporary queue ends when no gateway has the link that created it, although others still send to it", async () => {
   const record = {
     kind: "queue",
     path: "reply",
@@ -174,16 +174,16 @@ it("a temporary queue ends when no replica has the link that created it, althoug
     updatedAt: now,
     isTemporary: true,
   } as const;
-  await replicas[0].records.write(record, undefined);
+  await gateways[0].records.write(record, undefined);
   const owner = await open();
   owner.entities.keepers.add("reply", {}, {});
-  use(replicas[1], "reply");
+  use(gateways[1], "reply");
   expect(await pass(10)).toContain("reply");
   await owner.close();
   expect(await pass(2)).not.toContain("reply");
 });
 
-it.for(["queue", "topic"] as const)("the use of a %s outlives the replica that served it", async (kind) => {
+it.for(["queue", "topic"] as const)("the use of a %s outlives the gateway that served it", async (kind) => {
   const paths = kind === "queue" ? ["moved"] : ["feed", "feed/Subscriptions/s"];
   for (const [index, path] of paths.entries()) await make(index === 0 ? kind : "subscription", path);
   await pass(5);
@@ -194,7 +194,7 @@ it.for(["queue", "topic"] as const)("the use of a %s outlives the replica that s
   expect(await pass(2)).not.toContain(paths[0]);
 });
 
-it("no entity is deleted while a replica is silent, nor for the idle time after its lease has ended", async () => {
+it("no entity is deleted while a gateway is silent, nor for the idle time after its lease has ended", async () => {
   const paths = ["first", "second"];
   for (const path of paths) await make("queue", path);
   await pass(5);
@@ -203,7 +203,7 @@ it("no entity is deleted while a replica is silent, nor for the idle time after 
   expect(await pass(1)).not.toContain("second");
 });
 
-it("a replica that leaves without storing its uses may have used any entity", async () => {
+it("a gateway that leaves without storing its uses may have used any entity", async () => {
   await make("queue", "unsure");
   await pass(5);
   await (await open()).close(false);
@@ -225,7 +225,7 @@ it("a stored use does not age by a step of NATS's clock", async () => {
   const leaving = await open();
   use(leaving, "stepped")();
   await leaving.close();
-  for (const { store } of replicas) {
+  for (const { store } of gateways) {
     const offsetMs = store.clock.at(0) + 3_600_000;
     vi.spyOn(store.clock, "at").mockImplementation((monotonicMs) => monotonicMs + offsetMs);
   }

@@ -27,7 +27,7 @@ const ABANDONED: Outcome = {
 };
 
 /** The queue as one gateway has it. */
-class Replica {
+class LocalGateway {
   readonly store: Store;
   readonly queue: Queue;
   readonly context: QueueContext;
@@ -44,13 +44,13 @@ class Replica {
     store.restarted = () => this.queue.loseLocks();
   }
 
-  static async open(): Promise<Replica> {
+  static async open(): Promise<LocalGateway> {
     const [publishing, delivering] = [await server.connect(), await server.connect()];
     const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 60_000, log: new Lines() });
     await store.open();
-    const replica = new Replica(store, [publishing, delivering]);
-    await replica.queue.open();
-    return replica;
+    const gateway = new LocalGateway(store, [publishing, delivering]);
+    await gateway.queue.open();
+    return gateway;
   }
 
   async send(messageId: string): Promise<void> {
@@ -82,23 +82,23 @@ class Replica {
 }
 
 let server: NatsServer;
-let replicas: readonly [Replica, Replica];
+let gateways: readonly [LocalGateway, LocalGateway];
 
 beforeEach(async () => {
   server = await startNats(LARGE_PAYLOADS);
-  replicas = [await Replica.open(), await Replica.open()];
+  gateways = [await LocalGateway.open(), await LocalGateway.open()];
 });
 
 afterEach(async () => {
-  for (const replica of replicas) await replica.close();
+  for (const gateway of gateways) await gateway.close();
   await server.stop();
 });
 
 it("is gone after its transaction was committed, though nobody was told and its client is gone too", async () => {
-  const [replica] = replicas;
-  const { queue, store } = replica;
-  await replica.send("completed");
-  const { held } = await replica.receive();
+  const [gateway] = gateways;
+  const { queue, store } = gateway;
+  await gateway.send("completed");
+  const { held } = await gateway.receive();
   queue.settlement.suspend(held);
   const step = await queue.settlement.prepare(held, { type: "accepted" }, "failure");
   await store.append(step?.messages ?? [], { kind: "record" });
@@ -110,30 +110,30 @@ it("is gone after its transaction was committed, though nobody was told and its 
 it.for(["first", "second"])(
   "keeps its sequence number while it is deferred, in the %s search for skipped messages",
   async (search) => {
-    const [replica] = replicas;
-    const { queue, store } = replica;
+    const [gateway] = gateways;
+    const { queue, store } = gateway;
     if (search === "second") {
-      await replica.send("completed");
-      await queue.settlement.complete((await replica.receive()).held);
+      await gateway.send("completed");
+      await queue.settlement.complete((await gateway.receive()).held);
       await until(async () => (await store.consumers.ackFloor("orders")) > 0);
       await queue.recover();
     }
-    for (const id of ["deferred", "skipped"]) await replica.send(id);
-    const { held } = await replica.receive();
+    for (const id of ["deferred", "skipped"]) await gateway.send(id);
+    const { held } = await gateway.receive();
     await queue.settlement.settle(held, { ...ABANDONED, undeliverableHere: true });
-    const skipped = await replica.pull();
+    const skipped = await gateway.pull();
     store.consumers.terminate(skipped.ackSubject);
     await until(async () => (await store.consumers.ackFloor("orders")) >= skipped.sequence);
     await queue.recover();
     const [first, second, ...others] = (await store.browse(queue.all, 1, 10)).map(({ sequence }) => sequence);
     expect([first, others]).toEqual([held.sequence, []]);
     expect(second).toBeGreaterThan(skipped.sequence);
-    expect((await replica.receive()).id).toBe("skipped");
+    expect((await gateway.receive()).id).toBe("skipped");
   },
 );
 
 it("is not taken from its next client where the last one gave it up while the server was started again", async () => {
-  const [a, b] = replicas;
+  const [a, b] = gateways;
   await a.send("once");
   await a.queue.settlement.settle((await a.receive()).held, ABANDONED);
   const { held } = await a.receive();
@@ -149,13 +149,13 @@ it("is not taken from its next client where the last one gave it up while the se
 });
 
 it("is not taken by a delivery whose checks end after another delivery has completed it", async () => {
-  const [replica] = replicas;
-  const { queue, store } = replica;
-  await replica.send("once");
-  store.consumers.nak((await replica.pull()).ackSubject);
-  const slow = await replica.pull();
+  const [gateway] = gateways;
+  const { queue, store } = gateway;
+  await gateway.send("once");
+  store.consumers.nak((await gateway.pull()).ackSubject);
+  const slow = await gateway.pull();
   store.consumers.nak(slow.ackSubject);
-  const fast = await replica.pull();
+  const fast = await gateway.pull();
   const get = store.get.bind(store);
   // The answer that the message exists is overtaken by the other delivery.
   const spy = vi.spyOn(store, "get").mockImplementation(async (query) => {
@@ -171,7 +171,7 @@ it("is not taken by a delivery whose checks end after another delivery has compl
 });
 
 it("accepts no session whose lock has ended before its client could be told", async () => {
-  const [{ queue, context }] = replicas;
+  const [{ queue, context }] = gateways;
   queue.settings.options = { ...queue.options, lockDuration: 1_000 };
   const sessions = new Sessions(queue, "orders", context);
   needs("POSIX signals");
@@ -183,7 +183,7 @@ it("accepts no session whose lock has ended before its client could be told", as
 });
 
 it("is forwarded by the next recovery after a forwarding pass has failed", async () => {
-  const [{ store, context, queue: target }, other] = replicas;
+  const [{ store, context, queue: target }, other] = gateways;
   const options = readOptions({ kind: "queue", path: "source", properties: { ForwardTo: "orders" } });
   const source = new Queue("source", "source", { options, longestLock: 0 }, target.deadLetters, {
     ...context,
@@ -199,53 +199,53 @@ it("is forwarded by the next recovery after a forwarding pass has failed", async
 });
 
 it("fails a completion if the stream's store refuses the deletion, but not if the message is gone", async () => {
-  const [replica] = replicas;
-  await replica.send("kept");
-  const { held } = await replica.receive();
-  expect(await replica.store.remove(held.sequence + 1, 5_000).then(() => "gone")).toBe("gone");
+  const [gateway] = gateways;
+  await gateway.send("kept");
+  const { held } = await gateway.receive();
+  expect(await gateway.store.remove(held.sequence + 1, 5_000).then(() => "gone")).toBe("gone");
   const operator = await server.connect();
   onTestFinished(() => operator.close());
   const { config } = (await operator.request("$JS.API.STREAM.INFO.SB")).json<{ config: object }>();
   await operator.request("$JS.API.STREAM.UPDATE.SB", JSON.stringify({ ...config, deny_delete: true }));
-  await expect(replica.queue.settlement.complete(held)).rejects.toThrow("message delete not permitted");
+  await expect(gateway.queue.settlement.complete(held)).rejects.toThrow("message delete not permitted");
 });
 
 it("sends nothing in receive-and-delete mode if the lock ends before the deletion", async () => {
-  const [replica] = replicas;
-  await replica.send("kept");
+  const [gateway] = gateways;
+  await gateway.send("kept");
   const calls = { send: vi.fn(), detach: vi.fn(), reserve: vi.fn(), cancelReservation: vi.fn() };
   const link = { presettled: true, session: {}, credit: 1, ...calls };
   const connection = { ready: () => new Promise(() => undefined), remote: "client", traffic: {}, recordError: vi.fn() };
-  const consumer = new Consumer(fake(link), replica.queue, fake({}), fake(connection), new LockJobs());
-  const pulled = await replica.pull();
-  replica.queue.lockedUntil = performance.now();
+  const consumer = new Consumer(fake(link), gateway.queue, fake({}), fake(connection), new LockJobs());
+  const pulled = await gateway.pull();
+  gateway.queue.lockedUntil = performance.now();
   consumer.message(pulled);
   await until(() => calls.send.mock.calls.length + calls.detach.mock.calls.length > 0);
   expect(calls.send).not.toHaveBeenCalled();
-  expect(await replica.store.get({ seq: pulled.sequence })).toBeDefined();
+  expect(await gateway.store.get({ seq: pulled.sequence })).toBeDefined();
 });
 
 it("tells which of the messages that are completed together were removed", async () => {
-  const [replica, operator] = replicas;
+  const [gateway, operator] = gateways;
   const all: HeldMessage[] = [];
   for (let n = 0; n < 8; n++) {
-    await replica.send(`${n}`);
-    all.push((await replica.receive()).held);
+    await gateway.send(`${n}`);
+    all.push((await gateway.receive()).held);
   }
   const [reset = 0, , , discarded = 0] = all.map(({ sequence }) => sequence);
   await operator.store.append([operator.queue.records.toMoved(discarded, undefined)], { kind: "record" });
   for (const sequence of [reset, discarded]) await operator.store.remove(sequence);
-  const purge = vi.spyOn(replica.store, "removeUpTo");
-  const results = await Promise.all(all.map((held) => replica.queue.settlement.settle(held, { type: "accepted" })));
+  const purge = vi.spyOn(gateway.store, "removeUpTo");
+  const results = await Promise.all(all.map((held) => gateway.queue.settlement.settle(held, { type: "accepted" })));
   expect(results).toEqual([false, true, true, false, true, true, true, true]);
   expect(purge).toHaveBeenCalledOnce();
 });
 
 it("refuses to complete a removed message in a transaction, although NATS answers slowly", async () => {
-  const [replica, operator] = replicas;
-  const { queue, store } = replica;
-  await replica.send("removed");
-  const { held } = await replica.receive();
+  const [gateway, operator] = gateways;
+  const { queue, store } = gateway;
+  await gateway.send("removed");
+  const { held } = await gateway.receive();
   await operator.store.remove(held.sequence);
   vi.spyOn(store, "get").mockImplementationOnce((query) => sleep(600).then(() => store.get(query)));
   queue.settlement.suspend(held);
@@ -253,7 +253,7 @@ it("refuses to complete a removed message in a transaction, although NATS answer
 });
 
 it("deletes the session consumer of an earlier release once its lease has ended, and no other", async () => {
-  const [{ queue, context, store }] = replicas;
+  const [{ queue, context, store }] = gateways;
   const session = await new Sessions(queue, "orders", context).accept("a", {});
   const [leftover, subscription] = [`orders$s${"0".repeat(18)}`, `topic$s${"0".repeat(18)}`];
   await store.consumers.open(leftover, session?.queue.active ?? "", 1_000);

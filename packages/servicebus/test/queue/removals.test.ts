@@ -48,7 +48,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** A replica that receives from a queue. */
+/** A gateway that receives from a queue. */
 class Receiver implements DeliverySink {
   readonly held: Delivery[] = [];
   readonly #removals: Removals;
@@ -127,7 +127,7 @@ it("deletes many in one request where they are the first of the queue", async ()
   await receiver.close();
 });
 
-it("keeps the messages in between that another replica received", async () => {
+it("keeps the messages in between that another gateway received", async () => {
   const { subject, consumer, store } = await open();
   await publish(store, subject, 30);
   const [one, other] = stores.map((each) => new Receiver(each, subject, consumer)) as [Receiver, Receiver];
@@ -156,8 +156,8 @@ async function pulled(store: Store, consumer: string, count: number): Promise<De
 
 // The server takes back the first message, sends the second, and then the first again as a first delivery.
 it.each([
-  ["this replica", true],
-  ["a replica that has stopped since", false],
+  ["this gateway", true],
+  ["a gateway that has stopped since", false],
 ])("keeps a message that overtook one which the server took back, and went to %s", async (_, isHere) => {
   const { subject, consumer, store } = await open();
   await publish(store, subject, 20);

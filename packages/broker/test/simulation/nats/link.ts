@@ -1,8 +1,8 @@
 // One gateway's two connections to the model of NATS. Each keeps its order, and loses what is on its way when it breaks.
 
+import type { RpcHandler } from "../../../../core/src/gateways/rpc.ts";
 import { JetStreamListeners } from "../../../../core/src/host/health.ts";
 import { JetStreamUnavailable } from "../../../../core/src/ports/jetstream.ts";
-import type { RpcHandler } from "../../../../core/src/replicas/rpc.ts";
 import { StreamClock } from "../../../../jetstream/src/util/nats-time.ts";
 import { at, Process, random, time } from "../time.ts";
 
@@ -88,7 +88,7 @@ export class Link {
   readonly delivering = new Connection(this);
   readonly onLoss = new Set<() => void>();
   readonly onReturn = new Set<() => void>();
-  /** By replica id. */
+  /** By gateway id. */
   readonly served = new Map<string, { answer: RpcHandler; receive: ((frame: Uint8Array) => void) | undefined }>();
   /** When the bucket stored the gateway's lease. */
   readonly renewals: number[] = [];

@@ -1,8 +1,8 @@
-// The bucket, and the calls between replicas, on the model of NATS.
+// The bucket, and the calls between gateways, on the model of NATS.
 
 import type { Bucket, Entry } from "@amqp/topology";
+import { type GatewayRpc, NoSuchGateway, RemoteError, RpcTimeout } from "../../../../core/src/gateways/rpc.ts";
 import { JetStreamUnavailable } from "../../../../core/src/ports/jetstream.ts";
-import { NoSuchReplica, RemoteError, type ReplicaRpc, RpcTimeout } from "../../../../core/src/replicas/rpc.ts";
 import { heardNatsTime } from "../../../../jetstream/src/util/nats-time.ts";
 import { at, time } from "../time.ts";
 import type { Link } from "./link.ts";
@@ -70,20 +70,20 @@ export function bucketOf(nats: Nats, link: Link, prefix = ""): Bucket {
 
 const asJson = (value: unknown) => (value === undefined ? value : JSON.parse(JSON.stringify(value)));
 
-export function rpcOf(nats: Nats, { served, publishing }: Link): ReplicaRpc {
+export function rpcOf(nats: Nats, { served, publishing }: Link): GatewayRpc {
   let id = "";
-  const linkOf = (replica: string) => nats.links.find((link) => link.isUp && link.served.has(replica));
+  const linkOf = (gateway: string) => nats.links.find((link) => link.isUp && link.served.has(gateway));
   return {
     maxPayload: 2 ** 20,
-    call: (replica, question, details, timeoutMs, stamp) => {
+    call: (gateway, question, details, timeoutMs, stamp) => {
       const sent = asJson(details);
       return publishing.request(timeoutMs, RpcTimeout, (reply) => {
         const route = () => {
-          const other = linkOf(replica);
-          if (other === undefined) return reply(new NoSuchReplica(replica));
+          const other = linkOf(gateway);
+          if (other === undefined) return reply(new NoSuchGateway(gateway));
           other.publishing.down(() => {
             void other.served
-              .get(replica)
+              .get(gateway)
               ?.answer(question, sent, stamp)
               .then(asJson, (error: Error) => new RemoteError(error.name, error.message))
               .then((value) => other.publishing.up(() => reply(value)));
@@ -94,15 +94,15 @@ export function rpcOf(nats: Nats, { served, publishing }: Link): ReplicaRpc {
         else route();
       });
     },
-    send: (replica, frame) =>
+    send: (gateway, frame) =>
       publishing.up(() => {
         if (nats.losesFrame()) return;
-        const other = linkOf(replica);
-        other?.publishing.down(() => other.served.get(replica)?.receive?.(frame));
+        const other = linkOf(gateway);
+        other?.publishing.down(() => other.served.get(gateway)?.receive?.(frame));
       }),
-    serve: (replica, answer, receive) => {
+    serve: (gateway, answer, receive) => {
       served.delete(id);
-      id = replica;
+      id = gateway;
       served.set(id, { answer, receive });
     },
     close: () => void served.delete(id),

@@ -76,7 +76,7 @@ class Actor {
       if (this.client?.isOpen !== true) {
         while (this.world.site.serving.length === 0) await sleep(RETRY_DELAY_MS);
         this.client = await Client.connect(random.pick(this.world.site.serving), this.#address);
-        note(`${this.name} connects to g${this.client.gateway.replica.number}`);
+        note(`${this.name} connects to g${this.client.gateway.core.number}`);
       }
       await operation(this.client);
       return undefined;

@@ -243,7 +243,7 @@ export class Client {
   }
 
   #inGateway(task: () => void) {
-    at(time.now + LATENCY_MS, task, this.gateway.replica.link.process);
+    at(time.now + LATENCY_MS, task, this.gateway.core.link.process);
   }
 
   #receive(chunk: Buffer) {

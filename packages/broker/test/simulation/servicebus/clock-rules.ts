@@ -30,20 +30,20 @@ const rulesFor = (direction: string, stepMs: number): Record<string, () => Promi
       await client.send("jobs", JOB);
       const delivery = await client.receive(await client.receiver("jobs"));
       await step();
-      const { accessedAt } = await gateway.replica.run(() => gateway.serviceBus.administration.counts("jobs"));
+      const { accessedAt } = await gateway.core.run(() => gateway.serviceBus.administration.counts("jobs"));
       await client.settle(delivery, { type: "accepted" });
       const agoMs = Date.now() - accessedAt;
       ok(agoMs >= 0 && agoMs < 11_000, `accessed ${agoMs} ms ago`);
     }),
 
   [`clock: a new subscription counts as use of its topic after a step ${direction}`]: () =>
-    withStep(stepMs, async ({ replica, serviceBus: { administration } }, step) => {
-      await replica.run(() => administration.create("topic", "news", { AutoDeleteOnIdle: "PT5M" }));
+    withStep(stepMs, async ({ core, serviceBus: { administration } }, step) => {
+      await core.run(() => administration.create("topic", "news", { AutoDeleteOnIdle: "PT5M" }));
       await sleep(200_000);
       await step();
-      await replica.run(() => administration.create("subscription", "news/subscriptions/late", {}));
+      await core.run(() => administration.create("subscription", "news/subscriptions/late", {}));
       await sleep(250_000);
-      ok(await replica.run(() => administration.get("news")), "the topic is deleted");
+      ok(await core.run(() => administration.get("news")), "the topic is deleted");
     }),
 });
 

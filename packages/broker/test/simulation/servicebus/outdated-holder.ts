@@ -17,7 +17,7 @@ export async function adoptBesideOutdatedHolder(adopter: "outdated" | "third") {
   const [first, second] = [await Client.connect(outdated), await Client.connect(crashing)];
   await first.send("jobs", { body: { type: "amqp-value", value: "job" } });
   const abandoned = await lockAt(first);
-  outdated.replica.link.disconnect(10_000);
+  outdated.core.link.disconnect(10_000);
   await sleep(5_000);
   await second.manage("jobs", "update-disposition", { ...abandoned, "disposition-status": "abandoned" });
   const lock = await lockAt(second);

@@ -3,16 +3,16 @@ import type { Patch } from "../source.ts";
 
 export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> = {
   "outage-idle": [
-    ["replicas/verdicts.ts", "limitMs && !this.hasDoubt()", "limitMs"],
+    ["gateways/verdicts.ts", "limitMs && !this.hasDoubt()", "limitMs"],
     [
-      "replicas/verdicts.ts",
-      "watch.time.since(Math.max(usedAt, this.#reopenedAt, replicas.latestAbsenceAt))",
+      "gateways/verdicts.ts",
+      "watch.time.since(Math.max(usedAt, this.#reopenedAt, gateways.latestAbsenceAt))",
       "performance.now() - usedAt",
     ],
   ],
   "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", growthRatio: 3 / 4, ', ""]],
   "adoption-unstored": [["queue/queue.ts", "await this.lockLeases.write(held, held.until);", ""]],
-  "crash-forgotten": [["replicas/departures.ts", 'isLoss && source !== "serving"', "false"]],
+  "crash-forgotten": [["gateways/departures.ts", 'isLoss && source !== "serving"', "false"]],
   "growth-unmeasured": [["nats/write-kinds.ts", ", growthRatio: 1 / 2", ""]],
   "credit-trusted": [["links/jobs.ts", "SESSION_QUIET_MS = 1_000", "SESSION_QUIET_MS = 0"]],
   "deleted-unawaited": [["servicebus/src/links/consumer.ts", "this.#deliveredAt = performance.now();", ""]],

@@ -37,7 +37,7 @@ async function stop({ site, ledger }: World, gateway: BusGateway) {
 }
 
 function cut(gateways: readonly BusGateway[], ms: number) {
-  for (const { replica } of gateways) replica.link.disconnect(ms);
+  for (const { core } of gateways) core.link.disconnect(ms);
   // The reconnect takes a moment.
   return sleep(ms + 100);
 }
@@ -45,9 +45,9 @@ function cut(gateways: readonly BusGateway[], ms: number) {
 const FAULTS: Record<string, (world: World, gateway: BusGateway, ms: number) => Promise<unknown>> = {
   stop: (world, gateway, ms) => replace(world, () => stop(world, gateway), ms),
   crash: (world, gateway, ms) => replace(world, () => world.site.crash(gateway), ms),
-  pause: (_, { replica }, ms) => replica.freeze(ms),
-  stall: (_, { replica }, ms) => {
-    replica.link.stalledUntil = time.now + ms;
+  pause: (_, { core }, ms) => core.freeze(ms),
+  stall: (_, { core }, ms) => {
+    core.link.stalledUntil = time.now + ms;
     return sleep(ms);
   },
   cut: (_, gateway, ms) => cut([gateway], ms),
@@ -65,7 +65,7 @@ async function injure(world: World, { faults, faultMs, hasLongOutage }: Plan) {
     await sleep(random.next() * random.pick([500, 5_000]));
     const [kind, gateway] = [random.pick(faults), random.pick(world.site.running)];
     const ms = random.chance(0.03) ? random.pick([40_000, 130_000]) : random.pick(faultMs);
-    note(`FAULT ${kind}: g${gateway.replica.number}, ${ms} ms`);
+    note(`FAULT ${kind}: g${gateway.core.number}, ${ms} ms`);
     await FAULTS[kind]?.(world, gateway, ms);
   }
   if (!hasLongOutage) return;

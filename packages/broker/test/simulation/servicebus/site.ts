@@ -1,4 +1,4 @@
-// Gateways that serve Service Bus over AMQP 1.0, on the replicas of ../site.ts.
+// Gateways that serve Service Bus over AMQP 1.0, on the cores of ../site.ts.
 import { AnonymousAuthenticator, amqp10 } from "@amqp/protocols";
 import { type NamespaceStreamsOptions, parseEntityFile, ServiceBus } from "@amqp/servicebus";
 import { ConnectionRegistry } from "../../../../protocols/src/server/connection-registry.ts";
@@ -30,7 +30,7 @@ export interface Job {
 }
 
 export interface BusGateway {
-  readonly replica: Gateway;
+  readonly core: Gateway;
   readonly serviceBus: ServiceBus;
   readonly connections: Connections;
   /** Each ends a client's socket, when the process dies. */
@@ -57,20 +57,20 @@ export class BusSite {
 
   /** The gateways whose ports are open. */
   get serving() {
-    return this.running.filter(({ replica }) => this.#site.gateways.includes(replica));
+    return this.running.filter(({ core }) => this.#site.gateways.includes(core));
   }
 
   async start() {
-    const replica = await this.#site.start();
-    const gateway = await replica.run(() => this.#open(replica));
-    replica.connections.add({ lose: () => replica.run(() => gateway.connections.closeAll("NATS is unavailable")) });
+    const core = await this.#site.start();
+    const gateway = await core.run(() => this.#open(core));
+    core.connections.add({ lose: () => core.run(() => gateway.connections.closeAll("NATS is unavailable")) });
     this.#started.push(gateway);
-    note(`g${replica.number} serves`);
+    note(`g${core.number} serves`);
   }
 
   crash(gateway: BusGateway) {
     gateway.hasEnded = true;
-    gateway.replica.kill();
+    gateway.core.kill();
     for (const end of gateway.sockets) end();
   }
 
@@ -80,31 +80,31 @@ export class BusSite {
   }
 
   async stop(gateway: BusGateway) {
-    const { replica, connections, serviceBus } = gateway;
+    const { core, connections, serviceBus } = gateway;
     gateway.hasEnded = true;
     gateway.stoppedAt = time.now;
-    await replica.run(async () => {
+    await core.run(async () => {
       await connections.stopAll(STOP_REASON, new JobWait().within(SHUTDOWN_TIMEOUT_MS));
       await connections.released();
       await serviceBus.close();
     });
     // A real gateway flushes its connections to NATS before it exits.
-    await replica.stop(100);
+    await core.stop(100);
     for (const end of gateway.sockets) end();
   }
 
-  async #open(replica: Gateway): Promise<BusGateway> {
-    const { virtualHost } = replica.hosts.get("/") as OpenVirtualHost;
+  async #open(core: Gateway): Promise<BusGateway> {
+    const { virtualHost } = core.hosts.get("/") as OpenVirtualHost;
     const line = ({ err }: { err?: unknown }, text: string) => {
       reportBug(err);
-      note(`g${replica.number} logs: ${text} ${err ?? ""}`);
+      note(`g${core.number} logs: ${text} ${err ?? ""}`);
       if (text.includes("this is a bug")) violate(text);
       if (text.includes(" was deleted: ")) violate(`an entity in use is not deleted: ${text}`);
     };
     const log = { debug: () => undefined, info: line, warn: line, error: line };
     const serviceBus = await ServiceBus.open({
-      publishing: this.#connect(replica.link),
-      delivering: this.#connect(replica.link),
+      publishing: this.#connect(core.link),
+      delivering: this.#connect(core.link),
       stream: STREAM,
       maxBytes: STORAGE_LIMIT_BYTES,
       natsTimeout: NATS_TIMEOUT_MS,
@@ -115,7 +115,7 @@ export class BusSite {
       virtualHost,
       gateways: virtualHost.gateways,
       // No client names a namespace.
-      namespaceStreams: { bucket: bucketOf(this.#site.nats, replica.link) } as NamespaceStreamsOptions,
+      namespaceStreams: { bucket: bucketOf(this.#site.nats, core.link) } as NamespaceStreamsOptions,
       log,
     });
     const connections = new Connections({
@@ -129,7 +129,7 @@ export class BusSite {
       product: "simulated",
       clusterName: () => "simulated",
     });
-    return { replica, serviceBus, connections, sockets: new Set(), jobs: new Set(), hasEnded: false };
+    return { core, serviceBus, connections, sockets: new Set(), jobs: new Set(), hasEnded: false };
   }
 
   #connect(link: Link) {

@@ -6,8 +6,8 @@
  */
 import { Buffer } from "node:buffer";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
+import type { Reply, ReplyReceiver, ReplyTransport } from "../../gateways/rpc.ts";
 import type { MessageFormat } from "../../ports/message.ts";
-import type { Reply, ReplyReceiver, ReplyTransport } from "../../replicas/rpc.ts";
 import { HEADER_NAMES, NO_PROPERTIES } from "../headers.ts";
 
 /** How long a gateway may take to answer. */
@@ -19,7 +19,7 @@ export class NatsReplies implements ReplyTransport {
   readonly #connection: NatsConnection;
   readonly #prefix: string;
 
-  /** As `NatsRpc`. No replica or organisation has a `$` in its name. */
+  /** As `NatsRpc`. No gateway or organisation has a `$` in its name. */
   constructor(connection: NatsConnection, bucket: string, within = "") {
     this.#connection = connection;
     this.#prefix = `_AMQP.${bucket}.${within}$reply.`;

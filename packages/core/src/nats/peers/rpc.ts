@@ -1,23 +1,23 @@
 /**
- * RPC between replicas as NATS requests: one subject a replica (`_AMQP.<bucket>.[@<org>.]<replica>`), JSON both ways.
+ * RPC between gateways as NATS requests: one subject a gateway (`_AMQP.<bucket>.[@<org>.]<gateway>`), JSON both ways.
  *
- * The frames between a queue's owner and the other gateways go to `_AMQP.<bucket>.[@<org>.]$queues.<replica>`.
+ * The frames between a queue's owner and the other gateways go to `_AMQP.<bucket>.[@<org>.]$queues.<gateway>`.
  *
- * All replicas on a stream, of every tenant, also hear the leader that trims it. It names the queues that have lost their consumers
+ * All gateways on a stream, of every tenant, also hear the leader that trims it. It names the queues that have lost their consumers
  * on `_AMQP.<bucket>.$trimmed`, and asks for a queue's unsettled messages on `$held`.
  */
 import { Buffer } from "node:buffer";
 import { type Connection, isNoResponders, isTimeout, sharedBy } from "@amqp/jetstream/internal";
 import type { Msg, NatsConnection, Subscription } from "@nats-io/nats-core";
-import type { Held, JetStreamListener } from "../../ports/jetstream.ts";
 import {
   type CallStamp,
-  NoSuchReplica,
+  type GatewayRpc,
+  NoSuchGateway,
   RemoteError,
-  type ReplicaRpc,
   type RpcHandler,
   RpcTimeout,
-} from "../../replicas/rpc.ts";
+} from "../../gateways/rpc.ts";
+import type { Held, JetStreamListener } from "../../ports/jetstream.ts";
 import { decodeHeld, encodeHeld } from "./held.ts";
 
 interface Call {
@@ -40,7 +40,7 @@ const FRAMES = "$queues";
 /** The default `max_payload`, which the other gateway's server may have. */
 const MAX_FRAME_BYTES: number = 1024 * 1024;
 
-export class NatsRpc implements ReplicaRpc {
+export class NatsRpc implements GatewayRpc {
   readonly #connection: NatsConnection;
   readonly #prefix: string;
   readonly #delivering: NatsConnection;
@@ -62,7 +62,7 @@ export class NatsRpc implements ReplicaRpc {
   }
 
   async call(
-    replica: string,
+    gateway: string,
     question: string,
     details: unknown,
     timeoutMs: number,
@@ -71,10 +71,10 @@ export class NatsRpc implements ReplicaRpc {
     const payload = JSON.stringify({ question, details, stamp } satisfies Call);
     let answer: Answer;
     try {
-      answer = (await this.#request(this.#prefix + replica, payload, timeoutMs)).json<Answer>();
-      if (answer.paged !== undefined) answer = await this.#readPages(replica, answer.paged, timeoutMs);
+      answer = (await this.#request(this.#prefix + gateway, payload, timeoutMs)).json<Answer>();
+      if (answer.paged !== undefined) answer = await this.#readPages(gateway, answer.paged, timeoutMs);
     } catch (error) {
-      throw unanswered(error, replica, question);
+      throw unanswered(error, gateway, question);
     }
     if (answer.error !== undefined) throw new RemoteError(answer.error.name, answer.error.message);
     return answer.value;
@@ -84,20 +84,20 @@ export class NatsRpc implements ReplicaRpc {
     return Math.min(this.#delivering.info?.max_payload ?? MAX_FRAME_BYTES, MAX_FRAME_BYTES);
   }
 
-  send(replica: string, frame: Uint8Array): void {
+  send(gateway: string, frame: Uint8Array): void {
     if (this.#delivering.isClosed() || this.#delivering.isDraining()) return;
     // In one socket write with the acknowledgements and pulls of this turn.
-    sharedBy(this.#delivering).wire.publish(`${this.#prefix}${FRAMES}.${replica}`, "", frame);
+    sharedBy(this.#delivering).wire.publish(`${this.#prefix}${FRAMES}.${gateway}`, "", frame);
   }
 
-  serve(replica: string, answer: RpcHandler, receive: (frame: Uint8Array) => void = () => undefined): void {
+  serve(gateway: string, answer: RpcHandler, receive: (frame: Uint8Array) => void = () => undefined): void {
     for (const subscription of this.#serving) subscription.unsubscribe();
-    const frames = this.#delivering.subscribe(`${this.#prefix}${FRAMES}.${replica}`, {
+    const frames = this.#delivering.subscribe(`${this.#prefix}${FRAMES}.${gateway}`, {
       callback: (error, message) => {
         if (error === null) receive(message.data);
       },
     });
-    const calls = this.#connection.subscribe(this.#prefix + replica, {
+    const calls = this.#connection.subscribe(this.#prefix + gateway, {
       callback: (error, message) => {
         if (error !== null) return;
         const { question, details, stamp } = message.json<Call>();
@@ -134,10 +134,10 @@ export class NatsRpc implements ReplicaRpc {
     return JSON.stringify({ error, paged: { id, pages: pages.length } } satisfies Answer);
   }
 
-  async #readPages(replica: string, { id, pages }: NonNullable<Answer["paged"]>, timeout: number): Promise<Answer> {
+  async #readPages(gateway: string, { id, pages }: NonNullable<Answer["paged"]>, timeout: number): Promise<Answer> {
     const question = JSON.stringify({ question: NEXT_PAGE, details: id });
     const read: Uint8Array[] = [];
-    while (read.length < pages) read.push((await this.#request(this.#prefix + replica, question, timeout)).data);
+    while (read.length < pages) read.push((await this.#request(this.#prefix + gateway, question, timeout)).data);
     return JSON.parse(Buffer.concat(read).toString()) as Answer;
   }
 
@@ -176,10 +176,10 @@ function describe(failure: unknown): { name: string; message: string } {
     : { name: "Error", message: String(failure) };
 }
 
-function unanswered(error: unknown, replica: string, question: string): Error {
+function unanswered(error: unknown, gateway: string, question: string): Error {
   const because = { cause: error };
-  const what = `request ${question} to gateway ${replica}`;
-  if (isNoResponders(error)) return new NoSuchReplica(`${what}: no gateway with that id answers`, because);
+  const what = `request ${question} to gateway ${gateway}`;
+  if (isNoResponders(error)) return new NoSuchGateway(`${what}: no gateway with that id answers`, because);
   if (isTimeout(error)) return new RpcTimeout(`${what}: no answer in time`, because);
   return new RpcTimeout(`${what}: the connection to NATS was lost`, because);
 }
@@ -203,7 +203,7 @@ export class TrimCalls {
     listener: Pick<JetStreamListener, "consumersMissing" | "held">,
   ) {
     this.#connection = connection;
-    // No replica or organisation has a `$` in its name.
+    // No gateway or organisation has a `$` in its name.
     this.#missing = `_AMQP.${bucket}.${within}$trimmed`;
     this.#held = `_AMQP.${bucket}.${within}$held`;
     this.#subscriptions = [

@@ -51,7 +51,7 @@ interface Pending {
 }
 
 interface OpenSession {
-  readonly replica: string;
+  readonly gateway: string;
   readonly id: number;
   /** Undefined within this process. */
   readonly link: Link<OwnerEvent> | undefined;
@@ -172,12 +172,12 @@ export class OwnerClient {
     if (this.#isNeeded) this.#connect();
   }
 
-  /** That replica's lease has ended. */
-  ownerEnded(replica: string): void {
-    if (this.#session?.replica === replica) this.rejoin();
+  /** That gateway's lease has ended. */
+  ownerEnded(gateway: string): void {
+    if (this.#session?.gateway === gateway) this.rejoin();
   }
 
-  /** An owner has begun or ended in this process. A new one asks only the other replicas for their deliveries. */
+  /** An owner has begun or ended in this process. A new one asks only the other gateways for their deliveries. */
   claimChanged(): void {
     if (this.#claim.owner === undefined) {
       if (this.isLocal) this.rejoin();
@@ -297,25 +297,25 @@ export class OwnerClient {
     const attempts = this.#attempts++;
     if (attempts > 0) await pause(clock, Math.min(MIN_RETRY_DELAY_MS * 2 ** attempts, MAX_RETRY_DELAY_MS));
     try {
-      const replica = await this.#claim.resolve();
-      if (peers.holdsLease && !this.#isClosed && this.#session === undefined) this.#open(replica);
+      const gateway = await this.#claim.resolve();
+      if (peers.holdsLease && !this.#isClosed && this.#session === undefined) this.#open(gateway);
     } catch (error) {
       this.#failure = error;
     }
   }
 
-  #open(replica: string): void {
+  #open(gateway: string): void {
     const { peers } = this.#context;
     const { owner } = this.#claim;
-    const base = { replica, id: this.#context.nextNumber(), bytes: 0, reportedBytes: 0 };
-    if (replica !== peers.self) {
+    const base = { gateway, id: this.#context.nextNumber(), bytes: 0, reportedBytes: 0 };
+    if (gateway !== peers.self) {
       const { name: queue, id: queueId } = this.#queue;
       const head = { kind: TO_OWNER, from: peers.self, queue, queueId, session: base.id } as const;
-      const link = new Link<OwnerEvent>(head, peers.maxPayload, (frame) => peers.send(replica, frame));
+      const link = new Link<OwnerEvent>(head, peers.maxPayload, (frame) => peers.send(gateway, frame));
       this.#session = { ...base, link, send: (events) => link.send(events) };
     } else if (owner !== undefined) {
       const deliver = (event: DeliverEvent): boolean => session === this.#session && this.#listener.deliver(event);
-      const served = new Session(replica, (events) => this.#received(session, events), deliver);
+      const served = new Session(gateway, (events) => this.#received(session, events), deliver);
       const session: OpenSession = { ...base, link: undefined, send: (events) => owner.receive(served, events) };
       this.#session = session;
       this.#attempts = 0;
@@ -335,7 +335,7 @@ export class OwnerClient {
 
   #received(session: OpenSession, events: readonly OwnerEvent[]): void {
     if (session !== this.#session) return;
-    // Without a lease this replica may deliver nothing, and its next join says what it has not received.
+    // Without a lease this gateway may deliver nothing, and its next join says what it has not received.
     if (!this.#context.peers.holdsLease) {
       this.rejoin({ isDue: true });
       return;

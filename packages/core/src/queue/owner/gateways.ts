@@ -12,8 +12,8 @@ export const WINDOW_BYTES: number = 4 * 1024 * 1024;
 const SUMMON_INTERVAL_MS = 500;
 
 export class Session {
-  /** The gateway's replica id when it joined. */
-  readonly replica: string;
+  /** The gateway's gateway id when it joined. */
+  readonly gatewayId: string;
   readonly isRemote: boolean;
   /** Known from its first event. */
   gateway: Gateway | undefined;
@@ -30,11 +30,11 @@ export class Session {
 
   /** `deliver`: within this process, a consumer gets a message at once, or refuses it before the next one is dispatched. */
   constructor(
-    replica: string,
+    gatewayId: string,
     send: (events: readonly OwnerEvent[]) => void,
     deliver?: (event: DeliverEvent) => boolean,
   ) {
-    this.replica = replica;
+    this.gatewayId = gatewayId;
     this.isRemote = deliver === undefined;
     this.#deliver = deliver;
     this.#send = send;
@@ -81,14 +81,14 @@ export class Gateways {
   readonly #status: TaskStatus;
   readonly #isShared: boolean;
   readonly #evicted: (gateway: Gateway) => void;
-  /** Replicas that have joined, or have said that they have nothing to report. */
+  /** Gateways that have joined, or have said that they have nothing to report. */
   readonly #reported: Set<string> = new Set();
   /** Another process has joined at some time. Most owners serve only their own. */
   hasRemote: boolean = false;
   #census: Promise<void> | undefined;
   #isEvicting: boolean = false;
 
-  /** `isShared`: the clients of other replicas may have used the queue. */
+  /** `isShared`: the clients of other gateways may have used the queue. */
   constructor(parts: OwnerParts, queue: string, isShared: boolean, evicted: (gateway: Gateway) => void) {
     this.#parts = parts;
     this.#queue = queue;
@@ -114,7 +114,7 @@ export class Gateways {
     session.gateway = gateway;
     this.hasRemote ||= session.isRemote;
     this.sessions.set(gateway, session);
-    this.#reported.add(session.replica);
+    this.#reported.add(session.gatewayId);
     return gateway;
   }
 
@@ -127,7 +127,7 @@ export class Gateways {
         this.#census = undefined;
       });
       await this.#census;
-    } while (isRequeueing && !(await peers.disown((replica) => this.#reported.has(replica))));
+    } while (isRequeueing && !(await peers.disown((gatewayId) => this.#reported.has(gatewayId))));
   }
 
   /** Requeues the deliveries of the gateways that have no lease. To be repeated at each tick. */
@@ -160,20 +160,20 @@ export class Gateways {
   }
 
   #dead(): Gateway[] {
-    const isDead = ({ isRemote, replica }: Session): boolean =>
-      isRemote && this.#parts.peers.presentId(replica) === undefined;
+    const isDead = ({ isRemote, gatewayId }: Session): boolean =>
+      isRemote && this.#parts.peers.presentId(gatewayId) === undefined;
     return [...this.sessions].flatMap(([gateway, session]) => (isDead(session) ? [gateway] : []));
   }
 
   async #summonAll(): Promise<void> {
     const { peers, conditions } = this.#parts;
-    const absent = (): string[] => peers.others.filter((replica) => !this.#reported.has(replica));
+    const absent = (): string[] => peers.others.filter((gatewayId) => !this.#reported.has(gatewayId));
     await peers.untilReturned();
     while (absent().length > 0) {
       if (!this.#parts.isActive()) throw new JetStreamUnavailable("a takeover was interrupted");
-      for (const replica of absent())
-        void peers.summon(replica, this.#queue).then((hasState) => {
-          if (hasState === false) this.#reported.add(replica);
+      for (const gatewayId of absent())
+        void peers.summon(gatewayId, this.#queue).then((hasState) => {
+          if (hasState === false) this.#reported.add(gatewayId);
           conditions.changed();
         });
       await conditions.until(() => absent().length === 0, SUMMON_INTERVAL_MS);

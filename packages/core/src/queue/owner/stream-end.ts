@@ -22,7 +22,7 @@ export class StreamEnd {
 
   read(): Promise<number> {
     const { jetstream, topology, peers } = this.#parts;
-    // The bindings of all confirmed messages are in the cache after a sync, and always if there is no other replica.
+    // The bindings of all confirmed messages are in the cache after a sync, and always if there is no other gateway.
     this.#reading ??= Promise.all([
       Number.isFinite(this.known) ? this.known : jetstream.lastSequence(),
       peers.others.length > 0 ? topology.sync() : undefined,

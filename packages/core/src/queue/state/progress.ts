@@ -1,4 +1,4 @@
-/** What a replica knows of the settled messages of one priority level. It outlives the replica's owners of the queue. */
+/** What a gateway knows of the settled messages of one priority level. It outlives the gateway's owners of the queue. */
 import type { QueueRecord } from "@amqp/topology";
 import {
   type Checkpoint,
