@@ -212,7 +212,7 @@ async function withstands(attacks: () => Promise<void>): Promise<void> {
   await natsClient.flush();
   expect(await treasure()).toEqual(before);
   // NATS stores and hands on what was published under his own subjects, and deliveries under inboxes of the gateway.
-  expect(seen.filter((subject) => !/^(amqp\.@acme\.|_INBOX\.)/.test(subject))).toEqual([]);
+  expect(seen.filter((subject) => !/^(amqp\.@acme\.|_AMQP\.\$inbox\.)/.test(subject))).toEqual([]);
   const manager = await jetstreamManager(natsClient);
   // The gateway's own temporary consumers end in a NUID.
   for await (const { name } of manager.consumers.list("AMQP"))

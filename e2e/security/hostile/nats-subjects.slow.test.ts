@@ -88,7 +88,7 @@ it("no message on a gateway's NATS subscriptions stops it", async () => {
   const listed = await fetch(`http://127.0.0.1:${monitorPort}/connz?subs=1`);
   const { connections } = (await listed.json()) as { connections: { subscriptions_list?: string[] }[] };
   const subjects = new Set(connections.flatMap(({ subscriptions_list: list = [] }) => list));
-  for (const kind of ["amqp-sb-changed", "$trimmed", "$queues", "_INBOX", "ADVISORY"])
+  for (const kind of ["amqp-sb-changed", "$trimmed", "$queues", "$inbox", "ADVISORY"])
     expect([...subjects].join()).toContain(kind);
   for (const subject of subjects) {
     const own = genuine.filter((message) => message.subject.startsWith(subject.replace(/[*>].*/, "")));

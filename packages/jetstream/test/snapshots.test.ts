@@ -5,7 +5,8 @@ import { expect, it, vi } from "vitest";
 import { fake } from "../../../e2e/harness/fake.ts";
 import { Snapshots } from "../src/stream/snapshots.ts";
 
-const snapshotsOn = (connection: object) => new Snapshots(fake({ info: { max_payload: 9 }, ...connection }), undefined);
+const snapshotsOn = (connection: object) =>
+  new Snapshots(fake({ info: { max_payload: 9 }, ...{ options: undefined }, ...connection }), undefined);
 const chunk = (index: number) => ({ data: Buffer.of(index), reply: `ack.${index}`, respond: vi.fn() });
 const end = (code: number) => ({ data: Buffer.of(), headers: { code, description: undefined } });
 

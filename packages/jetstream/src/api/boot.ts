@@ -52,7 +52,7 @@ export function toBootError(what: string, error: unknown): Error {
   if (!(error instanceof JetStreamError)) return error instanceof Error ? error : new Error(String(error));
   if (error.code === Code.forbidden) {
     return new BootError(
-      `no permission for ${what} in NATS (${error.message}): allow $JS.API.>, $JS.ACK.> and _INBOX.>`,
+      `no permission for ${what} in NATS (${error.message}): allow $JS.API.>, $JS.ACK.>, _AMQP.> and _INBOX.>`,
     );
   }
   if (error.timeout || error.isElecting)
