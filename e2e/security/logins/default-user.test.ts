@@ -1,8 +1,11 @@
 // RabbitMQ's default user over several starts: its edits, its deletion, and the record that an earlier release has left.
+import { readFileSync } from "node:fs";
+import { connect, credentials } from "amqplib";
 import { expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
+import { Authority } from "../authority.ts";
 import { definitionsFile, httpOf, inImage, troublesOf } from "./image.ts";
 
 const ADA = { name: "ada", password: "pw", tags: ["administrator"] };
@@ -108,4 +111,44 @@ it.each([
 ])("the definitions of AMQP_DEFINITIONS %s it with the users %j", async (_, users, login) => {
   const gateway = await restarter()(admin("one"), { AMQP_DEFINITIONS: definitionsFile({ users }) });
   expect(await admitted(gateway, "admin:one", "ada:pw")).toEqual([login]);
+});
+
+it("a revoked default user cannot log in with its certificate, and returns with its restrictions", async () => {
+  const authority = new Authority();
+  const { cert, key } = authority.issue("admin");
+  const tls = { AMQP_TLS_CERT: cert, AMQP_TLS_KEY: key, AMQP_TLS_CA: authority.ca, AMQP_TLS_VERIFY: "require" };
+  const env = { ...tls, AMQP_TLS_PORT: "0", AMQP_CERTIFICATE_LOGIN: "common-name" };
+  const files = { cert: readFileSync(cert), key: readFileSync(key), ca: [readFileSync(authority.ca)] };
+  const logIn = async ({ tlsPort }: BootedGateway): Promise<void> =>
+    (await connect(`amqps://localhost:${tlsPort}`, { ...files, credentials: credentials.external() })).close();
+  const start = restarter();
+  const first = await start(admin("one"), env);
+  await httpOf(first, "admin:one").ask("PUT", "user-limits/admin/max-connections", { value: 9 });
+  await logIn(first);
+  await expect(logIn(await start("", { ...env, AMQP_USER: "ops:pw" }))).rejects.toThrow("ACCESS-REFUSED");
+  const third = await start(admin("two"), env);
+  await logIn(third);
+  expect(await httpOf(third, "admin:two").get("users")).toMatchObject([{ limits: { "max-connections": 9 } }]);
+});
+
+it("two gateways that start at once rename it once", async () => {
+  const env = { NATS_URL: (await startNats()).url };
+  const first = await bootGateway(inImage(admin("one"), { env }));
+  await httpOf(first, "admin:one").ask("PUT", "user-limits/admin/max-connections", { value: 9 });
+  await first.stop();
+  const boot = () => bootGateway(inImage("default_user = app\ndefault_pass = two\n", { env }));
+  const gateways = await Promise.all([boot(), boot()]);
+  for (const gateway of gateways)
+    expect(await httpOf(gateway, "app:two").get("users")).toMatchObject([
+      { name: "app", limits: { "max-connections": 9 } },
+    ]);
+  await Promise.all(gateways.map((gateway) => gateway.stop()));
+});
+
+it("the log says when its settings give it no rights, or leave only a local guest", async () => {
+  const start = restarter();
+  await httpOf(await start(""), "guest:guest").ask("PUT", "users/guest", { password: "own", tags: "management" });
+  expect(JSON.stringify((await start(admin("one"))).lines)).toContain("guest can log in only from this machine");
+  const { lines } = await start("default_permissions.write = ^$\n");
+  expect(JSON.stringify(lines)).toContain("the default tags and permissions do not apply to guest");
 });
