@@ -297,6 +297,7 @@ function observed(services: Services, opened: () => void): Services {
     loginDelay: (atMost, user) => services.loginDelay(atMost, user),
     loginFailed: (credentials, knownUser) => services.loginFailed(credentials, knownUser),
     userRefused: (name, user) => services.userRefused?.(name, user),
+    charge: (resource, amount) => services.charge?.(resource, amount) ?? true,
     tokenRefused: () => services.tokenRefused?.(),
     opened: (user) => {
       const refusal = services.opened(user);

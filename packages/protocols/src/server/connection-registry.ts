@@ -8,6 +8,7 @@
 
 import { type Log, type Refusal, type RefusalName, refuse, Traffic, type TrafficCounts } from "@amqp/core/ports";
 import { Count, Lifetime } from "@amqp/util";
+import { HandshakeBudget, type HandshakeResource } from "./handshake-budget.ts";
 import type { Limits } from "./limits.ts";
 
 export interface RegisteredConnection {
@@ -43,8 +44,7 @@ export class ConnectionRegistry {
   /** The log has warned that a client needs the RabbitMQ profile. */
   hasAdvisedProfile: boolean = false;
   readonly #sockets: Set<RegisteredConnection> = new Set<RegisteredConnection>();
-  /** The oldest first. */
-  readonly #handshakes: Set<RegisteredConnection> = new Set<RegisteredConnection>();
+  readonly #handshakes: HandshakeBudget<RegisteredConnection> = new HandshakeBudget();
   readonly #origins: Map<string, number> = new Map<string, number>();
   readonly #users: Map<string, number> = new Map<string, number>();
   readonly #refusals: Map<RefusalName, number> = new Map<RefusalName, number>();
@@ -63,7 +63,7 @@ export class ConnectionRegistry {
   accepted(connection: RegisteredConnection, limits: Limits): boolean {
     this.#accepted++;
     if (this.#handshakes.size >= limits.handshakes) {
-      const [oldest] = this.#handshakes;
+      const { oldest } = this.#handshakes;
       this.#droppedHandshakes++;
       if (oldest !== undefined) this.#handshakes.delete(oldest);
       oldest?.drop("too many handshakes: the oldest was dropped");
@@ -73,6 +73,15 @@ export class ConnectionRegistry {
     this.#sockets.add(connection);
     this.#handshakes.add(connection);
     return true;
+  }
+
+  /** Counts what a client uses before its login, and drops handshakes to make room. False if its own was dropped. */
+  charge(connection: RegisteredConnection, resource: HandshakeResource, amount: number): boolean {
+    if (!this.#handshakes.has(connection)) return true;
+    const evicted = this.#handshakes.charge(connection, resource, amount);
+    this.#droppedHandshakes += evicted.length;
+    for (const each of evicted) each.drop("clients without a login use too much memory: a large one was dropped");
+    return !evicted.includes(connection);
   }
 
   /** The handshake is complete, or has failed. */

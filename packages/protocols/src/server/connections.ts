@@ -13,6 +13,7 @@ import {
   type ProtocolName,
   type RegisteredConnection,
 } from "./connection-registry.ts";
+import type { HandshakeResource } from "./handshake-budget.ts";
 import type { Limits } from "./limits.ts";
 import type { LoginRateLimiter } from "./login-rate-limiter.ts";
 import type { AwaitJobs, Protocol, ProtocolConnection, Services } from "./protocol.ts";
@@ -56,7 +57,7 @@ export class Connections {
   /** Creates the connection for a transport. Undefined if too many sockets are open; it is then dropped without an answer. */
   accept(transport: Transport): ProtocolConnection | undefined {
     const { protocol, registry, limits } = this.#options;
-    const accepted = new AcceptedConnection(`${++this.#accepted}`, transport.remote, this.#options, (released) => {
+    const accepted = new AcceptedConnection(`${++this.#accepted}`, transport, this.#options, (released) => {
       this.#connections.delete(accepted);
       this.#ending.add(released);
       void released.finally(() => this.#ending.delete(released));
@@ -110,15 +111,22 @@ class AcceptedConnection implements Services, RegisteredConnection {
   /** Only these SASL mechanisms log users in. Absent: all. */
   readonly mechanisms?: readonly string[] | undefined;
   connection: ProtocolConnection | undefined;
+  readonly #transport: Transport;
   readonly #registry: ConnectionRegistry;
   readonly #rateLimiter: LoginRateLimiter;
   readonly #ending: (released: Promise<void>) => void;
   #leave: (() => void) | undefined;
   #traffic: Traffic | undefined;
 
-  constructor(id: string, remote: string, options: ConnectionsOptions, ending: (released: Promise<void>) => void) {
+  constructor(
+    id: string,
+    transport: Transport,
+    options: ConnectionsOptions,
+    ending: (released: Promise<void>) => void,
+  ) {
     this.id = id;
-    this.origin = originOf(remote);
+    this.origin = originOf(transport.remote);
+    this.#transport = transport;
     this.limits = options.limits;
     this.log = options.log;
     this.authenticator = options.authenticator;
@@ -166,6 +174,10 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.#registry.userRefused(name, user);
   }
 
+  charge(resource: HandshakeResource, amount: number): boolean {
+    return this.#registry.charge(this, resource, amount);
+  }
+
   tokenRefused(): void {
     this.#registry.loginFailed();
   }
@@ -187,5 +199,7 @@ class AcceptedConnection implements Services, RegisteredConnection {
   /** RegisteredConnection. */
   drop(reason: string): void {
     this.connection?.drop(reason);
+    // A socket that lingered would keep the connection's buffers.
+    this.#transport.destroy();
   }
 }

@@ -12,6 +12,7 @@ import type { AwaitJobs, Protocol, ProtocolConnection, Services, SharedProtocol 
 import type { Transport } from "./transport.ts";
 
 const PROTOCOL_NAME = Buffer.from("AMQP");
+const NO_BYTES: Buffer = Buffer.alloc(0);
 const HEADER_BYTES = 8;
 const VERSION_1_0 = Buffer.from([1, 0, 0]);
 
@@ -32,7 +33,7 @@ class UndecidedConnection implements ProtocolConnection {
   readonly #transport: Transport;
   readonly #services: Services;
   readonly #timer: Deadline;
-  #octets: Buffer = Buffer.alloc(0);
+  #octets: Buffer = NO_BYTES;
   #decided: ProtocolConnection | undefined;
 
   constructor(protocols: Protocols, transport: Transport, services: Services) {
@@ -44,13 +45,17 @@ class UndecidedConnection implements ProtocolConnection {
   }
 
   receive(chunk: Buffer): void {
+    if (this.#services.charge?.("bytes", chunk.length) === false) return;
     if (this.#decided !== undefined) {
       this.#decided.receive(chunk);
       return;
     }
     this.#octets = this.#octets.length === 0 ? chunk : Buffer.concat([this.#octets, chunk]);
     const protocol = this.#recognize();
-    if (protocol !== undefined) this.#decide(protocol).receive(this.#octets);
+    if (protocol === undefined) return;
+    const octets = this.#octets;
+    this.#octets = NO_BYTES;
+    this.#decide(protocol).receive(octets);
   }
 
   /** Recognises the protocol by its first bytes. Undefined if more are needed. */

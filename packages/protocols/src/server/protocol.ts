@@ -83,6 +83,8 @@ export interface Services {
   loginDelay(atMost: number, user?: string): number | undefined;
   /** With the password, a repeat of the same credentials delays nobody. `knownUser` is set if that user exists. */
   loginFailed(credentials?: { readonly user: string; readonly password?: string }, knownUser?: string): void;
+  /** Counts what the client uses before its login against the budget of all such clients. False if the connection was dropped. */
+  charge?(resource: "bytes" | "sessions" | "links", amount: number): boolean;
   /** Counts as a failed login, but delays no other: SDKs also present tokens that have just expired. */
   tokenRefused?(): void;
   /** For the statistics: a user that has logged in is refused a connection. */

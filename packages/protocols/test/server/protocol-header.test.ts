@@ -20,7 +20,10 @@ function accept(): { readonly connection: ProtocolConnection; readonly heard: st
     }),
   });
   const port = byProtocolHeader({ amqp091: protocol("0-9-1"), amqp10: protocol("1.0") });
-  return { connection: port.accept(fake<Transport>({}), fake<Services>({ limits: DEFAULT_LIMITS })), heard };
+  return {
+    connection: port.accept(fake<Transport>({}), fake<Services>({ limits: DEFAULT_LIMITS, charge: undefined })),
+    heard,
+  };
 }
 
 describe("the first eight octets", () => {
