@@ -119,6 +119,8 @@ export const HEALTHY: Readonly<Record<string, Story>> = {
     b.exchange("celeryev", "topic");
     b.every(2, () => b.publish("celeryev", "worker.heartbeat"));
   },
+  "Apache James: a restarted instance leaves its expiring queue behind": (b) =>
+    b.after(ONSET, serve(b, ack, { expires: 1_800_000, each: 5 }).close),
   "Celery: nobody fetches some results": (b) => fill(b, { expires: 3_600_000, each: 10 }),
   "Dramatiq: a worker holds delayed messages": (b) => serve(b, takes(b, 900), { name: "default.DQ", prefetch: 8_000 }),
   "Spring: every message succeeds at its third attempt": (b) =>
@@ -434,6 +436,13 @@ export const INCIDENTS: Readonly<Record<string, Row>> = {
   ],
   "a publisher's exchange does not exist": ["clients-refused", (b) => b.every(5, () => b.refuse("no-exchange"))],
   "a client needs the profile once": ["clients-refused", (b) => b.after(ONSET, () => b.refuse("transactions"))],
+  "one job among many keeps exceeding the consumer timeout": [
+    "clients-refused",
+    (b) => {
+      serve(b, ack);
+      b.every(120, () => b.refuse("ack-timeout"));
+    },
+  ],
   "a connection leaks channels": ["limit-near", (b) => b.every(2, () => b.now <= 380 && b.openChannels(10))],
 };
 

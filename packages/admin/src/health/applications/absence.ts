@@ -82,8 +82,7 @@ export class Absence {
     const [first, latest] = this.#arrivals ?? [0, 0];
     const gain = depthOf(now) - depthOf(this.#served);
     const isFilling = latest - first >= periodMs / 2 || gain >= LARGE_BATCH;
-    if (now.role === "temporary")
-      return gain >= LARGE_BATCH || (isFilling && this.lastConsumer !== undefined) ? longMs : never;
+    if (now.role === "temporary") return gain >= LARGE_BATCH ? longMs : never;
     // A service that is being deployed, or was scaled to zero, comes back by itself.
     if (this.lastConsumer === "service" && this.#stayedMs >= longMs)
       return gain >= LARGE_BATCH ? periodMs : Math.max(periodMs, doubtMs / 2);
