@@ -5,6 +5,7 @@ import { join, resolve, sep } from "node:path";
 import { matchesPassword } from "@amqp/broker/internal";
 import { expect, it } from "vitest";
 import { etcRabbitMq } from "../../../e2e/harness/etc-rabbitmq.ts";
+import { noteRisks } from "../src/boot/check.ts";
 import { showConfig } from "../src/cli/config.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";
 import { gatherSettings } from "../src/config/sources/gather.ts";
@@ -474,4 +475,22 @@ it.each([
 
 it.each(["RABBITMQ_NODENAME", "RABBITMQ_USE_LONGNAME"])("does not warn about %s", (name) => {
   expect(config([], environment("", { [name]: "true" })).warnings ?? []).toEqual([]);
+});
+
+it.for([
+  [{}, 1],
+  [{ AMQP_AUTO_CREATE: "1" }, 0],
+] as const)("the key for old addresses names AMQP_AUTO_CREATE unless that is set: %j", ([more, count]) => {
+  const { warnings } = config([], environment("deprecated_features.permit.amqp_address_v1 = true", more));
+  expect(warnings.filter((text) => text.includes("AMQP_AUTO_CREATE"))).toHaveLength(count);
+});
+
+it.for([
+  ["", 1],
+  [GUEST, 0],
+] as const)("check says when an imported guest can log in only locally: %j", async ([conf, count]) => {
+  const AMQP_DEFINITIONS = file("guest.json", '{"users":[{"name":"guest"}]}');
+  const texts: string[] = [];
+  await noteRisks(config([], environment(conf, { AMQP_DEFINITIONS })), (_, __, text) => texts.push(text));
+  expect(texts.filter((text) => /guest can log in only from/.test(text))).toHaveLength(count);
 });

@@ -204,3 +204,9 @@ test("a later start removes the folder and the nats-server of a killed broker, a
   await Promise.all([living.exited, later.exited]);
   expect(readdirSync(living.folder)).toEqual([]);
 });
+
+test("the command says why it ends if its input is closed from the start, as for a script's background job", async () => {
+  const child = spawn(process.execPath, [BIN, "test-broker"], { stdio: ["ignore", "ignore", "pipe"] });
+  own(child);
+  expect(String(Buffer.concat(await child.stderr.toArray()))).toContain("its standard input is closed");
+});

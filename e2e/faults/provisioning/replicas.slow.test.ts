@@ -1,6 +1,7 @@
 // AMQP_STREAM_REPLICAS raises all streams and their consumers, and lowers none. Without it, new streams get three if they can.
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
+import { bootGateway } from "../../harness/booted.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
@@ -68,3 +69,12 @@ it.for([
     expect(await isReported({ AMQP_STREAM_REPLICAS: "1" })).toBe(false);
   },
 );
+
+it("a first start on two servers does not take its stream for deleted while that waits for placement", async () => {
+  const cluster = await NatsCluster.start({ size: 2 });
+  onTestFinished(() => cluster.stop());
+  const gateway = await bootGateway({ env: { NATS_URL: cluster.urls } });
+  expect(await drain(await orders(gateway, ["a"]), "orders")).toEqual(["a"]);
+  expect(JSON.stringify(gateway.lines)).not.toContain("was deleted");
+  await gateway.stop();
+});

@@ -89,3 +89,12 @@ describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {
       await expect(openSender(connection, address)).rejects.toMatchObject({ condition: "amqp:not-found" });
   });
 });
+
+it("without the setting, the refusal of a bare name names it", async () => {
+  const connection = await connectTo((await bootGateway()).port);
+  const missing = "no queue 'jobs' in vhost '/'";
+  const advised = { description: `${missing}: declare it, or set AMQP_AUTO_CREATE=1` };
+  await expect(openSender(connection, "jobs")).rejects.toMatchObject(advised);
+  await expect(openReceiver(connection, "jobs")).rejects.toMatchObject(advised);
+  await expect(openSender(connection, "/queues/jobs")).rejects.toMatchObject({ description: missing });
+});

@@ -12,6 +12,8 @@ import { withTestDefaults } from "../config/sources/presets.ts";
 import { printError } from "./output.ts";
 
 const RESET = "reset";
+const INPUT_CLOSED =
+  "the test broker stops, because its standard input is closed: keep it open, as in `tail -f /dev/null | amqp-gateway test-broker &`";
 
 export function addTestBroker(line: Command, examples: (line: string) => string): void {
   addAllSettings(line.command("test-broker"))
@@ -38,8 +40,16 @@ async function serveTests(flags: Flags): Promise<void> {
     process.exitCode = 1;
     broker.stop();
   };
-  const start = (): void =>
-    void broker.start(read).then((addresses) => process.stdout.write(`${JSON.stringify(addresses)}\n`), fail);
+  let hasStarted = false;
+  const announce = (addresses: object): void => {
+    hasStarted = true;
+    process.stdout.write(`${JSON.stringify(addresses)}\n`);
+  };
+  const start = (): void => void broker.start(read).then(announce, fail);
+  const inputClosed = (): void => {
+    if (!hasStarted && !broker.isStopping) printError(`amqp-gateway: ${INPUT_CLOSED}`);
+    broker.stop();
+  };
   start();
   createInterface({ input: process.stdin })
     .on("line", (text) => {
@@ -47,7 +57,7 @@ async function serveTests(flags: Flags): Promise<void> {
       else if (text.trim() !== "") fail(new BootError("standard input has an unknown command", `write "${RESET}"`));
     })
     .on("error", () => broker.stop())
-    .on("close", () => broker.stop());
+    .on("close", inputClosed);
   await broker.run();
 }
 

@@ -49,7 +49,11 @@ export async function createOutlet(
     const isNew = !present.some((each) => each.name === name);
     // A concurrent call may have created the consumer, which then needs its definition.
     if (isNew && (await jetstream.consumerState(consumer)) === undefined) await changeSettings(outletChange(name));
-    return refuse("invalid-setting", { text: `NATS refused the outlet's consumer: ${(error as Error).message}` });
+    const { message } = error as Error;
+    // Older servers cannot parse this acknowledgement policy.
+    if (outlet.forStream === true && message.includes('"flow_control"'))
+      return refuse("invalid-setting", { text: "an outlet for a stream needs nats-server 2.14 or newer" });
+    return refuse("invalid-setting", { text: `NATS refused the outlet's consumer: ${message}` });
   }
 }
 

@@ -1,10 +1,12 @@
 /** Muted health warnings. They are stored as parameters of their virtual host, which earlier releases keep and ignore. */
+import { createHash } from "node:crypto";
 import type { Settings } from "@amqp/topology";
 import type { SettingsChange } from "./settings-change.ts";
 
 const COMPONENT = "muted-warning";
 /** Earlier releases delete a mute of the first component if it names no object. */
 const PATTERN_COMPONENT = "muted-warning-pattern";
+const MAX_PARAMETER_NAME_BYTES = 255;
 
 /** One kind of health warning that is muted, or has a longer period, for one object or for all that match a pattern. */
 export interface Mute {
@@ -29,6 +31,13 @@ export function mutesIn({ parameters = [] }: Pick<Settings, "parameters">): read
 /** Returns the change that stores or removes a mute. */
 export function muteChange(action: "set" | "clear", mute: Mute): SettingsChange {
   const component = mute.isPattern ? PATTERN_COMPONENT : COMPONENT;
-  const key = { component, vhost: "", name: `${mute.kind} ${mute.type} ${mute.id} ${mute.name}` };
+  const key = { component, vhost: "", name: parameterName(mute) };
   return action === "set" ? { part: "parameters", set: { ...key, value: mute } } : { part: "parameters", clear: key };
+}
+
+/** A digest replaces an object's name that does not fit into the name of a parameter. */
+function parameterName({ kind, type, id, name }: Mute): string {
+  const plain = `${kind} ${type} ${id} ${name}`;
+  if (Buffer.byteLength(plain) <= MAX_PARAMETER_NAME_BYTES && !/\p{Cc}/u.test(name)) return plain;
+  return `${kind} ${type} ${id}:${createHash("sha256").update(name).digest("base64url")}`;
 }

@@ -20,7 +20,7 @@ import { checkRestrictions, isInternal, restrictAnonymous, TRUST_STORE_PLUGIN } 
 import { type IgnoredSetting, takeRisky } from "./risky-keys.ts";
 import { readSources, SUPPORTED_VARIABLES } from "./sources.ts";
 
-/** They are always served. */
+/** These addresses are always served, but only `/queue/NAME` creates its queue. */
 const OLD_ADDRESSES = "deprecated_features.permit.amqp_address_v1";
 /** Tools such as Aspire pin the node's name so that RabbitMQ finds its data again. The gateway finds its data under any name. */
 const NODE_NAME_VARIABLES = ["RABBITMQ_NODENAME", "RABBITMQ_USE_LONGNAME"];
@@ -69,7 +69,11 @@ export function withRabbitMqSettings(
   const given = { ...own };
   applyDefinitions(given, conf);
   applyLimits(given, conf, warnings);
-  if (conf.get(OLD_ADDRESSES)?.text === "true") conf.delete(OLD_ADDRESSES);
+  if (conf.get(OLD_ADDRESSES)?.text === "true") {
+    conf.delete(OLD_ADDRESSES);
+    if (!read(given, "autoCreate"))
+      warnings.push(`${OLD_ADDRESSES} creates no queue for an address that is just a name: set AMQP_AUTO_CREATE=1`);
+  }
   const peerSetting = findPeerSetting(conf);
   for (const name of NODE_NAME_VARIABLES) conf.delete(name);
   applyListeners(given, conf, warnings);

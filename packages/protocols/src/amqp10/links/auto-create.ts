@@ -21,10 +21,20 @@ export async function createIfMissing(
   connection: LinkConnection,
   right: "read" | "write",
 ): Promise<Refusal | undefined> {
-  const isTemporary = GENERATED_NAME.test(name) || capabilities.some((each) => each.startsWith("temporary-"));
-  return connection.autoCreate && !isTemporary
+  return connection.autoCreate && !isTemporary(name, capabilities)
     ? await create(name, capabilities, connection, right, { durable: true })
     : undefined;
+}
+
+function isTemporary(name: string, capabilities: readonly string[]): boolean {
+  return GENERATED_NAME.test(name) || capabilities.some((each) => each.startsWith("temporary-"));
+}
+
+/** Adds the setting that would have created a missing node to its refusal. */
+export function withAutoCreateAdvice(refusal: Refusal, address: Address, capabilities: readonly string[]): Refusal {
+  const isMissing = refusal.name === "no-queue" || refusal.name === "no-exchange";
+  if (!isMissing || address.type !== "name" || isTemporary(address.name, capabilities)) return refusal;
+  return { ...refusal, text: `${refusal.text}: declare it, or set AMQP_AUTO_CREATE=1` };
 }
 
 /** As {@link createIfMissing}, for a link's terminus. The address `/queue/NAME` creates a queue that is as durable as the terminus. */
