@@ -152,6 +152,25 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.context().close();
   });
 
+  it("marks the single active consumer, and shows a connection's heartbeat timeout", async () => {
+    const gateway = await bootGateway({ args: ["--management-port", "0", "--profile", "rabbitmq"] });
+    const client = await connect(`amqp://127.0.0.1:${gateway.port}?heartbeat=25`);
+    const channel = await client.createChannel();
+    await channel.assertQueue("single", { arguments: { "x-single-active-consumer": true } });
+    for (const consumerTag of ["first", "second"]) await channel.consume("single", () => undefined, { consumerTag });
+    const page = await browser.newPage();
+    await page.goto(`${managementUrl(gateway)}/#/queues/%2F/single`);
+    await logIn(page, "guest", "guest");
+    await openTab(page, "Consumers");
+    const consumers = page.getByRole("region", { name: "Consumers" });
+    await expect.poll(() => consumers.textContent()).toMatch(/firstsingle active.*secondwaiting/);
+    await consumers.getByRole("link").first().click();
+    await expect.poll(() => page.textContent("main")).toContain("Heartbeat timeout25 s");
+    await page.close();
+    await client.close();
+    await gateway.stop();
+  });
+
   it("says before the login that any user may enter", async () => {
     const page = await browser.newPage();
     await page.goto(url);

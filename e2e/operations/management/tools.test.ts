@@ -96,3 +96,30 @@ it("revokes a virtual host from the user of the settings, until it is granted or
   for (const method of ["DELETE", "PUT"]) await after.ask(method, "vhosts/created", {});
   for (const vhost of ["granted", "created"]) await login(second.port, { ...GUEST, vhost });
 });
+
+it("the overview has the rates that Datadog graphs, and the counters that rabbitui needs", async () => {
+  const own = await bootGateway({ args: ARGS });
+  const overview = () => new Http(managementUrl(own)).get("overview");
+  const channel = await channelOf(await login(own.port, GUEST));
+  await channel.assertQueue("jobs");
+  await overview();
+  for (const queue of ["jobs", "jobs", "jobs", "absent"]) channel.sendToQueue(queue, Buffer.from("job"));
+  await channel.waitForConfirms();
+  await channel.get("jobs", { noAck: true });
+  await expect.poll(async () => (await overview()).queue_totals.messages_ready_details.rate).toBeGreaterThan(0);
+  await expect.poll(overview).toMatchObject({
+    message_stats: { disk_writes: 3, disk_reads: 1, disk_reads_details: { rate: expect.any(Number) } },
+    queue_totals: { messages: 2, messages_unacknowledged_details: { rate: 0 } },
+  });
+});
+
+it("mutes the warnings of queues with the longest names", async () => {
+  const paths = ["a", "b"].map((end) => encodeURIComponent("ü".repeat(127) + end));
+  for (const path of paths) {
+    await http.ask("PUT", `queues/%2F/${path}`, {});
+    expect(await status("PUT", `mutes/%2F/queue/${path}/consumers-missing`, {})).toBe(204);
+  }
+  expect(await status("DELETE", `mutes/%2F/queue/${paths[0]}/consumers-missing`)).toBe(204);
+  expect(await http.get("mutes")).toMatchObject([{ name: decodeURIComponent(paths[1] ?? "") }]);
+  for (const path of paths) await http.ask("DELETE", `queues/%2F/${path}`);
+});

@@ -179,6 +179,7 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
           User: user,
           Gateway: node,
           "Connected for": duration(Date.now() - since),
+          "Heartbeat timeout": data.timeout ? `${data.timeout} s` : "none",
           TLS: data.ssl_protocol && `${data.ssl_protocol}, ${data.ssl_cipher}`,
           "Certificate subject": data.peer_cert_subject,
           "Certificate issuer": data.peer_cert_issuer,

@@ -24,6 +24,13 @@ export class Rates {
 
   /** The increase of each counter per second. `of` identifies the set of counters. */
   of(of: string, counts: Counts, now: number = performance.now()): Counts {
+    const changes = Object.entries(this.ofLevels(of, counts, now));
+    // Counters fall when a gateway stops.
+    return Object.fromEntries(changes.map(([name, rate]) => [name, Math.max(0, rate)]));
+  }
+
+  /** As {@link of}, for numbers that can fall, such as the lengths of queues. */
+  ofLevels(of: string, counts: Counts, now: number = performance.now()): Counts {
     const samples = this.#samples.get(of) ?? [];
     // Keep the newest sample outside the window as the baseline.
     while (samples[1] !== undefined && now - samples[1].at >= RATE_WINDOW_MS) samples.shift();
@@ -35,9 +42,7 @@ export class Rates {
     this.#samples.delete(of);
     this.#samples.set(of, samples);
     if (this.#samples.size > MAX_SERIES) this.#samples.delete(this.#samples.keys().next().value ?? "");
-    const rise = (name: string, count: number): number =>
-      // Counters fall when a gateway stops.
-      isFit ? Math.max(0, (count - (first.counts[name] ?? 0)) / seconds) : 0;
+    const rise = (name: string, count: number): number => (isFit ? (count - (first.counts[name] ?? 0)) / seconds : 0);
     return Object.fromEntries(Object.entries(counts).map(([name, count]) => [name, round(rise(name, count))]));
   }
 }
