@@ -164,3 +164,31 @@ it.for(["park", "amqp._.q"])("a purge holds although its update of the filters t
   await publish(other, "", "q", "new");
   expect(await drain(other, "q")).toEqual(["new"]);
 });
+
+it("a repeated bind sends no request, and binds anew after another gateway's unbind or deletion", async () => {
+  const { leader, other, sentDuring } = await twoGateways();
+  const declare = async (): Promise<void> => {
+    await leader.assertQueue("q");
+    await leader.assertExchange("x", "direct");
+  };
+  const bind = (): Promise<unknown> => other.bindQueue("q", "x", "k");
+  const endings = [
+    () => leader.unbindQueue("q", "x", "k"),
+    () => leader.deleteQueue("q"),
+    () => leader.deleteExchange("x"),
+  ];
+  for (const end of [...endings, async () => undefined]) {
+    await declare();
+    await bind();
+    await publish(leader, "x", "k", "routed");
+    expect(await drain(other, "q")).toEqual(["routed"]);
+    await bind();
+    const requests = await sentDuring("_AMQP.amqp.*", async () => {
+      for (let repeat = 0; repeat < 100; repeat++) await bind();
+    });
+    expect(requests).toBeLessThan(50);
+    await end();
+  }
+  await leader.deleteQueue("q");
+  await expect(bind()).rejects.toThrow("404");
+});

@@ -1,9 +1,14 @@
 /** Bounded concurrency. */
 import { Fifo } from "./fifo.ts";
 
-/** Runs at most so many tasks at once. The others wait in order, those of low priority behind all others. */
+/** Tasks of high priority can arrive for ever, so one of low priority starts after so many of them. */
+const MAX_OVERTAKES = 8;
+
+/** Runs at most so many tasks at once. The others wait in order, and those of high priority get most of the turns. */
 export class Limiter {
   #free: number;
+  /** The tasks of high priority that have overtaken the first one of low priority. */
+  #overtakes = 0;
   readonly #waiting: Record<"high" | "low", Fifo<() => void>> = { high: new Fifo(), low: new Fifo() };
 
   constructor(limit: number) {
@@ -17,10 +22,18 @@ export class Limiter {
     try {
       return await task();
     } finally {
-      const next = this.#waiting.high.shift() ?? this.#waiting.low.shift();
+      const next = this.#next();
       if (next === undefined) this.#free++;
       else next();
     }
+  }
+
+  #next(): (() => void) | undefined {
+    const { high, low } = this.#waiting;
+    if (low.length === 0) return high.shift();
+    const mayOvertake = high.length > 0 && this.#overtakes < MAX_OVERTAKES;
+    this.#overtakes = mayOvertake ? this.#overtakes + 1 : 0;
+    return mayOvertake ? high.shift() : low.shift();
   }
 }
 

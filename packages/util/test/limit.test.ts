@@ -22,7 +22,7 @@ it("lets so many run at once, in order, and goes on after a failure", async () =
   expect(results.filter(({ status }) => status === "rejected")).toHaveLength(5);
 });
 
-it("tasks of low priority wait behind all others", async () => {
+it("tasks of low priority wait behind a few of high priority", async () => {
   const [limiter, order] = [new Limiter(1), [] as number[]];
   await Promise.all(
     (["low", "low", "high", "low", "high"] as const).map((priority, index) =>
@@ -30,4 +30,11 @@ it("tasks of low priority wait behind all others", async () => {
     ),
   );
   expect(order).toEqual([0, 2, 4, 1, 3]);
+});
+
+it("a task of low priority starts after eight of high priority, however many follow", async () => {
+  const [limiter, order] = [new Limiter(1), [] as string[]];
+  const priorities = ["high", "low", "low", ...Array<"high">(30).fill("high")] as const;
+  await Promise.all(priorities.map((priority) => limiter.run(async () => order.push(priority), priority)));
+  expect([order.indexOf("low"), order.lastIndexOf("low")]).toEqual([9, 18]);
 });

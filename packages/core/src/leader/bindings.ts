@@ -405,7 +405,7 @@ export class IntervalCloser {
     const { topology, jetstream, gateways } = this.#context;
     const closing = bindings.filter((at) => hasClosing(this.#present(at), queue));
     if (closing.length === 0) return;
-    await gateways.barrier(topology.revision);
+    await gateways.flushingBarrier(topology.revision);
     const last = await jetstream.lastSequence();
     const ended = ({ closing: isClosing, ...interval }: Interval): Interval =>
       isClosing === true && interval.opening !== true

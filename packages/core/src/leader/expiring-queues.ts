@@ -46,7 +46,7 @@ export class ExpiringQueues {
     try {
       await this.#write(queue, { hasExpiring: undefined });
       // Until a gateway has seen this change, it does not report its publishes.
-      await gateways.barrier(topology.revision);
+      await gateways.flushingBarrier(topology.revision);
       isStillEmpty = await this.#isEmpty(queue);
     } finally {
       if (!isStillEmpty) await this.#write(queue, { hasExpiring: true });

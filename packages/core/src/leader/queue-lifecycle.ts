@@ -257,7 +257,8 @@ export class QueueLifecycle {
       const present = topology.queue(queue.name);
       return present?.id === queue.id ? topology.removeQueue(present) : "removed";
     });
-    await gateways.barrier(topology.revision);
+    // The leader that began this deletion may have crashed before its barrier.
+    await gateways.flushingBarrier(topology.revision);
     return exchanges;
   }
 }

@@ -213,6 +213,8 @@ export interface StreamPublisher {
   readonly hasCapacity: boolean;
   /** Set while further publishes would delay other clients. A connection that has published should pause until it resolves. */
   readonly catchingUp?: Promise<void> | undefined;
+  /** Set while dead letters fill their share of the window. Further ones should wait until it resolves. */
+  readonly deadLetterRoom: Promise<void> | undefined;
   readonly isFull?: boolean | undefined;
   /**
    * Publishes without waiting, in the order of the calls; also accepted without capacity. The octets must not change

@@ -42,7 +42,7 @@ export class RecoveryBudget {
     return this.#inTurn(this.#readers, task);
   }
 
-  /** As {@link run}, behind all of its tasks. */
+  /** As {@link run}, with a low priority. */
   runWhenIdle(task: Task): Promise<void> {
     return new Promise(
       (resolve, reject) =>

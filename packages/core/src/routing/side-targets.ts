@@ -3,6 +3,7 @@
 import type { Queue, Topology } from "@amqp/topology";
 import { implicitFilter, toName } from "@amqp/translator";
 import { Count } from "@amqp/util";
+import { DeadLetterShare } from "../ports/dead-letter-share.ts";
 import type { LoginJetStream, PublishSink, QueueStream } from "../ports/jetstream.ts";
 import { SinkWrapper } from "../ports/sink-wrapper.ts";
 
@@ -21,6 +22,7 @@ export interface StreamTarget {
 export class SideTargets {
   readonly byQueue: Map<string, StreamTarget> = new Map();
   readonly directSubjects: Set<string> = new Set();
+  readonly deadLetters: DeadLetterShare = new DeadLetterShare((_, bytes, part) => bytes >= WINDOW_BYTES * part);
   hasCapacity: boolean = true;
   readonly #topology: Topology;
   readonly #jetstream: LoginJetStream;
@@ -44,8 +46,9 @@ export class SideTargets {
   }
 
   /** Returns the sink for one copy of a message of that size. */
-  inWindow(sink: PublishSink, messageBytes: number): PublishSink {
+  inWindow(own: PublishSink, messageBytes: number, { isDeadLetter }: { readonly isDeadLetter: boolean }): PublishSink {
     const bytes = messageBytes + MESSAGE_OVERHEAD_BYTES;
+    const sink = isDeadLetter ? this.deadLetters.add(own, bytes) : own;
     this.#pendingBytes.add(bytes);
     if (this.#pendingBytes.value >= WINDOW_BYTES) this.hasCapacity = false;
     return new SinkWrapper(sink, (tag, outcome, subject) => {

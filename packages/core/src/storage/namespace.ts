@@ -105,6 +105,10 @@ export class NamespacedJetStream implements JetStream {
     return this.#jetstream.catchingUp;
   }
 
+  get deadLetterRoom(): Promise<void> | undefined {
+    return this.#jetstream.deadLetterRoom;
+  }
+
   get isConnected(): boolean {
     return this.#jetstream.isConnected;
   }

@@ -19,6 +19,6 @@ it.for([
     await new ExpiringQueues(fake(context), () => false).mark("q");
     await context.lifetime.every.mock.lastCall?.[1]();
     expect(context.queue).toMatchObject({ hasExpiring });
-    expect(context.gateways.barrier).toHaveBeenCalledOnce();
+    expect(context.gateways.flushingBarrier).toHaveBeenCalledOnce();
   },
 );

@@ -52,7 +52,7 @@ it("a takeover ends, and accepts a missing message only after eight undisturbed 
   fc.assert(property, { seed: 60 });
 });
 
-it("the budget runs 64 takeovers at once, goes on after failures, and starts audits last", async () => {
+it("the budget runs 64 takeovers at once, goes on after failures, and gives audits few turns meanwhile", async () => {
   const budget = new RecoveryBudget(SYSTEM_CLOCK);
   const started: string[] = [];
   let [running, most] = [0, 0];
@@ -70,7 +70,9 @@ it("the budget runs 64 takeovers at once, goes on after failures, and starts aud
     ),
   );
   expect(results.map(({ status }) => status)).toEqual(kinds("rejected", "fulfilled", "fulfilled"));
-  expect(started).toEqual(kinds("failing", "takeover", "audit"));
+  expect(started.filter((kind) => kind !== "audit")).toEqual(kinds("failing", "takeover"));
+  const overtaking = started.slice(0, started.lastIndexOf("takeover")).filter((kind) => kind === "audit");
+  expect(overtaking.length).toBeLessThanOrEqual((200 - 64) / 8);
   expect(most).toBe(64);
 });
 

@@ -135,7 +135,8 @@ describe.for(["stored", "unknown", "full", "refused", "denied"] as const)(
         fake({}),
       );
       const isHeld = () => publishToAll.mock.calls.length === 0;
-      expect(await letters.send("q", { exchange: "" }, fake(MESSAGE), "rejected", isHeld)).toBe(answer === "stored");
+      const source = { isHeld, isHandedOver: () => false, refused() {} };
+      expect(await letters.send("q", { exchange: "" }, fake(MESSAGE), "rejected", source)).toBe(answer === "stored");
       expect(publishToAll).toHaveBeenCalledOnce();
     });
 

@@ -4,6 +4,8 @@ const MEMORY_PER_TURN_BYTES: number = 128 * 1024 * 1024;
 const MEMORY_BYTES: number = memoryLimit();
 /** Long enough to read a block, so that the server need not load it again. */
 const TURN_MS = 100;
+/** New pulls can arrive for ever, so a waiting one gets a turn after so many of them. */
+const MAX_OVERTAKES = 8;
 
 export interface TurnTaker {
   /** It has got the turn that it waited for. */
@@ -17,6 +19,8 @@ export class BacklogTurns {
   /** New pulls come first: most of them find no backlog. */
   readonly #new: Set<TurnTaker> = new Set();
   readonly #waiting: Set<TurnTaker> = new Set();
+  /** The new pulls that have overtaken the first waiting one. */
+  #overtakes = 0;
 
   constructor(size: number) {
     this.size = size;
@@ -48,7 +52,9 @@ export class BacklogTurns {
 
   release(taker: TurnTaker): void {
     if (!this.#holders.delete(taker)) return;
-    const line = this.#new.size > 0 ? this.#new : this.#waiting;
+    const isForNew = this.#new.size > 0 && (this.#waiting.size === 0 || this.#overtakes < MAX_OVERTAKES);
+    this.#overtakes = isForNew && this.#waiting.size > 0 ? this.#overtakes + 1 : 0;
+    const line = isForNew ? this.#new : this.#waiting;
     const [next] = line;
     if (next === undefined) return;
     line.delete(next);

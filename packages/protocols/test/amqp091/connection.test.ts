@@ -324,3 +324,41 @@ describe("limits", () => {
     await peer.close();
   });
 });
+
+describe("while other writers keep the window full", () => {
+  /** Publishes 100 messages of 8 KiB without confirms. NATS answers only when the test says so. */
+  async function publishBeside(isFull: boolean) {
+    const unanswered: (() => void)[] = [];
+    const verbs = { ...quietVerbs(), hasCapacity: false, isFull };
+    verbs.publish = (_route, _properties, _body, sink, tag) =>
+      void unanswered.push(() => sink.published(tag, "stored"));
+    const publishes = Array.from({ length: 100 }, () => publish(1, "q", Buffer.alloc(8_192), false));
+    const peer = await converse([HANDSHAKE, methodFrame(1, "channel.open", {}), ...publishes], new Peer(verbs));
+    const answerAll = async (): Promise<number> => {
+      const answers = unanswered.splice(0);
+      for (const answer of answers) answer();
+      await peer.settle();
+      return answers.length;
+    };
+    return { peer, verbs, unanswered, answerAll };
+  }
+
+  it("a socket is read again when its own publishes are answered, and not before", async () => {
+    const { peer, answerAll } = await publishBeside(false);
+    expect(peer.paused).toBe(true);
+    expect(await answerAll()).toBe(100);
+    expect(peer.paused).toBe(false);
+    await peer.close();
+  });
+
+  it("the publishes that have waited for storage go on in turns", async () => {
+    const { peer, verbs, unanswered, answerAll } = await publishBeside(true);
+    expect(unanswered).toEqual([]);
+    verbs.isFull = false;
+    await expect.poll(() => unanswered.length).toBeGreaterThan(0);
+    const turns = [];
+    while (unanswered.length > 0) turns.push(await answerAll());
+    expect(turns).toEqual([...Array(12).fill(8), 4]);
+    await peer.close();
+  });
+});

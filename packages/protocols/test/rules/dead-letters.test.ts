@@ -154,14 +154,11 @@ describe.concurrent("publishing a dead letter", () => {
       target: DeadLetterPolicy = queue.policy.deadLetter,
       reason = "expired",
     ) => {
-      const isRemovable = await letters.send(
-        "q",
-        target,
-        message,
-        reason as DeathReason,
+      const isRemovable = await letters.send("q", target, message, reason as DeathReason, {
         isHeld,
-        (obstacle) => obstacle === "target" && parked++,
-      );
+        isHandedOver: () => false,
+        refused: (obstacle) => obstacle === "target" && parked++,
+      });
       return { isRemovable, attempts: published.length, parked };
     };
     return { send, published, log, letters, queue };

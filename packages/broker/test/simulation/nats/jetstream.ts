@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { ELECTION_TIMEOUT_MS } from "@amqp/jetstream";
+import { DeadLetterShare } from "../../../../core/src/ports/dead-letter-share.ts";
 import type {
   CreatedConsumer,
   JetStream,
@@ -125,6 +126,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     return publishing.write(write, undefined, NATS_TIMEOUT_MS).catch(() => "unknown" as const);
   };
   const storeOne = (message: Publication) => store([message]) as Promise<"stored" | "full" | "unknown">;
+  const deadLetters = new DeadLetterShare((messages, _, part) => messages >= link.windowMessages * part);
   const states = () => [...consumers.keys()].flatMap((name) => nats.stateOf(name) ?? []);
   const subjects = (filter = ">") =>
     new Map(
@@ -147,6 +149,9 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     isClustered,
     allowsMemoryConsumers: true,
     hasCapacity: true,
+    get deadLetterRoom() {
+      return deadLetters.room;
+    },
     outageTimeoutMs: NATS_TIMEOUT_MS,
     maxPayload: 2 ** 20,
     sideStreams: NO_SIDE_STREAMS,
@@ -161,10 +166,12 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
           if (id !== undefined) delivering.down(() => heard({ name, id }));
       }),
 
-    publish: (subject, properties, body, sink, tag, format = "amqp-0-9-1", routed) =>
+    publish: (subject, properties, body, own, tag, format = "amqp-0-9-1", routed) => {
+      const sink = routed?.isDeadLetter === true ? deadLetters.add(own, 0) : own;
       void storeOne({ subject, properties, body, format, ...(routed && { routed }) }).then((outcome) =>
         sink.published(tag, outcome),
-      ),
+      );
+    },
     publishAll: store,
     record: (subject, body) => storeOne({ subject, properties: new Uint8Array(2), body: [body] }),
 

@@ -37,7 +37,7 @@ export class Connection {
     const { generation } = link;
     if (!link.isUp) return;
     const delay = random.chance(0.02) ? 5 + random.next() * 40 : 0.1 + random.next();
-    this.#latest[way] = Math.max(this.#latest[way], link.stalledUntil, time.now + delay);
+    this.#latest[way] = Math.max(this.#latest[way], link.stalledUntil, time.now + link.distanceMs + delay);
     at(this.#latest[way], () => generation === link.generation && task(), way === "down" ? link.process : undefined);
   }
 
@@ -86,6 +86,10 @@ export class Link {
   readonly clock = new StreamClock();
   readonly publishing = new Connection(this);
   readonly delivering = new Connection(this);
+  /** Added to the delay in each direction. */
+  distanceMs = 0;
+  /** The window of publishes, of which dead letters may take a share. */
+  windowMessages: number = random.pick([4, 20, 4_000]);
   readonly onLoss = new Set<() => void>();
   readonly onReturn = new Set<() => void>();
   /** By gateway id. */
