@@ -4,11 +4,11 @@ import { startGateway } from "../../e2e/harness/gateway.ts";
 import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
 import { startNats } from "../../e2e/harness/nats-server.ts";
 import { entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
+import { ROUND_TRIP_MS, type SlowLink, startSlowLink } from "../../e2e/harness/slow-link.ts";
 import { median, type OwnRow } from "../row.ts";
 import { startOurs, startReference } from "../targets.ts";
 import { FLOORS, runFloor, runRelayed, startRelay } from "./floors.ts";
 import { ENTITY, type Meter, PATTERNS, type Pattern, runPattern } from "./patterns.ts";
-import { ROUND_TRIP_MS, type SlowLink, startSlowLink } from "./slow-link.ts";
 
 const WARM_UP_ROUNDS = 3;
 const TARGET_TOLERANCE = 0.9;

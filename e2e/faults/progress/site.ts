@@ -1,0 +1,50 @@
+// The gateways on which a background and the operations beside it run.
+import amqp, { type ChannelModel, type ConfirmChannel } from "amqplib";
+import { onTestFinished } from "vitest";
+import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { LARGE_PAYLOADS, startNats } from "../../harness/nats-server.ts";
+import { startSlowLink } from "../../harness/slow-link.ts";
+
+export interface Settings {
+  readonly profile: "hip" | "rabbitmq";
+  /** The distance between the gateways and NATS, in each direction. */
+  readonly distanceMs: number;
+  readonly gateways: number;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+export interface Site {
+  /** All clients use this gateway. If there are two, the other one is the topology leader. */
+  readonly gateway: Gateway;
+  /** NATS without the distance. */
+  readonly natsUrl: string;
+  connect(): Promise<ChannelModel>;
+  /** Opens a channel on a connection of its own. */
+  channel(): Promise<ConfirmChannel>;
+}
+
+/** Everything ends with the test. */
+export async function openSite({ profile, distanceMs, gateways, env }: Settings): Promise<Site> {
+  const start = async (natsUrl: string | undefined): Promise<Gateway> => {
+    const shared = { AMQP_PROFILE: profile, AMQP_MANAGEMENT_PORT: "0", NATS_URL: natsUrl, LOG_LEVEL: "info" };
+    const started = await startGateway({ env: { ...shared, ...env } });
+    onTestFinished(() => started.crash().then(started.stop));
+    return started;
+  };
+  // A near server is the first gateway's embedded one, which syncs persistent messages to disk.
+  const nats = distanceMs === 0 ? undefined : await startNats(LARGE_PAYLOADS);
+  onTestFinished(() => nats?.stop());
+  const link = nats && (await startSlowLink(nats.port, 2 * distanceMs));
+  const first = await start(link?.url);
+  const gateway = gateways === 1 ? first : await start(first.natsUrl);
+  const connect = async (): Promise<ChannelModel> =>
+    (await amqp.connect(gateway.url, { noDelay: true })).on("error", () => undefined);
+  const channel = async (): Promise<ConfirmChannel> => await (await connect()).createConfirmChannel();
+  return { gateway, natsUrl: nats?.url ?? first.natsUrl, connect, channel };
+}
+
+/** Publishes so many jobs, and waits for their confirms. */
+export async function fill(channel: ConfirmChannel, queue: string, count: number, body: Buffer): Promise<void> {
+  for (let sent = 0; sent < count; sent++) channel.sendToQueue(queue, body, { persistent: true });
+  await channel.waitForConfirms();
+}
