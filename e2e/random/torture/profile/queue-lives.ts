@@ -29,6 +29,8 @@ function toSession(gateway: number, channel: ConfirmChannel, http: Http): Sessio
           "x-expires": settings.expires,
           "x-max-length": settings.maxLength,
           "x-delivery-limit": settings.deliveryLimit,
+          "x-overflow": settings.overflow,
+          "x-dead-letter-strategy": settings.keepsDeadLetters && "at-least-once",
         },
       }),
     publish: (queue, messageId, bytes, expiration) =>
@@ -58,10 +60,10 @@ function toSession(gateway: number, channel: ConfirmChannel, http: Http): Sessio
     count: async (queue) => (await channel.checkQueue(queue)).messageCount,
     purge: (queue) => channel.purgeQueue(queue),
     delete: (queue, conditions) => channel.deleteQueue(queue, conditions),
-    setExpiry: (queue, expires) =>
-      expires === undefined
+    setPolicy: (queue, definition) =>
+      definition === undefined
         ? isFound("DELETE", `policies/%2F/${queue}`)
-        : isFound("PUT", `policies/%2F/${queue}`, { pattern: `^${queue}$`, definition: { expires } }),
+        : isFound("PUT", `policies/%2F/${queue}`, { pattern: `^${queue}$`, definition }),
     exists: (queue) => isFound("GET", `queues/%2F/${queue}`),
   };
 }

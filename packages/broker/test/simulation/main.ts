@@ -1,6 +1,7 @@
 // Whole gateways on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario PATTERN] [--plant NAME] [--servicebus]
 import { parseArgs } from "node:util";
 import { PLANTED } from "./planted.ts";
+import { PLANTED_FOR_SEEDS } from "./planted-owner.ts";
 import { PLANTED_IN_SERVICE_BUS } from "./servicebus/planted.ts";
 import { drawLimits, prepareSource } from "./source.ts";
 import { installVirtualTime, runVirtually } from "./time.ts";
@@ -22,7 +23,7 @@ const {
   },
 });
 const [first = 1, count = 1] = positionals.map(Number);
-const planted = servicebus ? PLANTED_IN_SERVICE_BUS : PLANTED;
+const planted = servicebus ? PLANTED_IN_SERVICE_BUS : { ...PLANTED, ...PLANTED_FOR_SEEDS };
 const patches = plant === undefined ? [] : planted[plant];
 if (patches === undefined) throw new Error(`--plant is one of: ${Object.keys(planted).join("; ")}`);
 if (!Number.isInteger(first) || !(count > 0)) throw new Error("the seed and the count are whole numbers");

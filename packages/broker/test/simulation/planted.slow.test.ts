@@ -1,9 +1,10 @@
 // Tests of the simulation itself.
 import { globSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { changedFiles, sample } from "../../../../e2e/harness/full-run.ts";
+import { changedFiles, isFullRun, sample } from "../../../../e2e/harness/full-run.ts";
 import { simulate } from "./launch.ts";
 import { PLANTED } from "./planted.ts";
+import { PLANTED_FOR_SEEDS } from "./planted-owner.ts";
 
 it("a seed gives the same history alone and behind another seed", async () => {
   const history = async (...seeds: string[]) => (await simulate(...seeds, "--trace")).split("\n").slice(0, -2);
@@ -14,7 +15,7 @@ it("a seed gives the same history alone and behind another seed", async () => {
 
 it("the source has the text that each planted fault replaces", () => {
   const files = globSync("packages/*/src/**/*.ts");
-  const outdated = Object.values(PLANTED)
+  const outdated = Object.values({ ...PLANTED, ...PLANTED_FOR_SEEDS })
     .flat()
     .filter(([name, text]) => !files.some((file) => file.endsWith(name) && readFileSync(file, "utf8").includes(text)));
   expect(outdated).toEqual([]);
@@ -28,3 +29,11 @@ it.for(hasChanged ? names : sample(names, 10))("its scenario finds the planted f
     new RegExp(`^seed \\d, "${name}:`),
   );
 });
+
+it.runIf(isFullRun).for(Object.keys(PLANTED_FOR_SEEDS))(
+  "300 random runs find the planted fault %s",
+  { timeout: 900_000 },
+  async (name) => {
+    expect(await simulate("1", "300", "--plant", name)).toMatch(/^seed \d+: conservation/);
+  },
+);

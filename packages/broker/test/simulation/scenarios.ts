@@ -11,6 +11,7 @@ import { ENDING_RULES } from "./ending-rules.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
 import { OWNER_RULES } from "./owner-rules.ts";
 import { prepare as prepareSite } from "./prepare.ts";
+import { PROGRESS_RULES } from "./progress-rules.ts";
 import { PROOF_RULES } from "./proof-rules.ts";
 import { READER_RULES } from "./reader-rules.ts";
 import { Site } from "./site.ts";
@@ -208,6 +209,7 @@ const racesWith = (
 export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
   ...TTL_RULES,
   ...PROOF_RULES,
+  ...PROGRESS_RULES,
   ...ENDING_RULES,
   ...USE_RULES,
   ...ABSENCE_RULES,

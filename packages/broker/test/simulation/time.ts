@@ -15,6 +15,7 @@ export class Process {
 
 interface Task {
   readonly when: number;
+  readonly order: number;
   readonly process: Process | undefined;
   run: (() => void) | undefined;
 }
@@ -22,19 +23,40 @@ interface Task {
 const EPOCH_MS = 1_700_000_000_000;
 const realImmediate = setImmediate;
 const running = new AsyncLocalStorage<Process | undefined>();
-/** The next one last. */
+/** A binary heap, with the next task first. */
 let tasks: Task[] = [];
+let scheduled = 0;
 
 export const time = { now: 0 };
 export const random: Random = randomOf(0, "");
 
 /** Tasks of the same time run in the order of these calls. */
 export function at(when: number, run: () => void, process?: Process): Task {
-  const task = { when: Math.max(when, time.now), run, process };
+  const task = { when: Math.max(when, time.now), order: ++scheduled, run, process };
   let index = tasks.length;
-  while (index > 0 && (tasks[index - 1] as Task).when <= task.when) index--;
-  tasks.splice(index, 0, task);
+  for (let parent = (index - 1) >> 1; index > 0 && isBefore(task, tasks[parent] as Task); parent = (index - 1) >> 1) {
+    tasks[index] = tasks[parent] as Task;
+    index = parent;
+  }
+  tasks[index] = task;
   return task;
+}
+
+const isBefore = (a: Task, b: Task) => a.when < b.when || (a.when === b.when && a.order < b.order);
+
+function takeNext(): Task | undefined {
+  const [next] = tasks;
+  const last = tasks.pop() as Task;
+  if (tasks.length === 0) return next;
+  let index = 0;
+  for (let child = 1; child < tasks.length; child = 2 * index + 1) {
+    if (child + 1 < tasks.length && isBefore(tasks[child + 1] as Task, tasks[child] as Task)) child++;
+    if (isBefore(last, tasks[child] as Task)) break;
+    tasks[index] = tasks[child] as Task;
+    index = child;
+  }
+  tasks[index] = last;
+  return next;
 }
 
 export const sleep = (ms: number) => new Promise<void>((resolve) => at(time.now + ms, resolve));
@@ -139,7 +161,7 @@ export function runVirtually(seed: number, limitMs: number, main: () => Promise<
     let isOver = false;
     const step = () => {
       while (!isOver) {
-        const task = tasks.pop();
+        const task = takeNext();
         if (task === undefined || task.when > limitMs) {
           isOver = true;
           return reject(new Error("the run does not end"));
