@@ -24,6 +24,25 @@ function peers({ lines }: BootedGateway): readonly string[] {
 }
 
 describe.skipIf(missingHaproxy())("clients behind HAProxy", () => {
+  it("reach one gateway for each address with the manual's configuration", async () => {
+    needs("loopback addresses beside 127.0.0.1");
+    const manual = readFileSync(new URL("../../docs/operators/deployment.md", import.meta.url), "utf8");
+    const args = ["--trusted-proxies", "127.0.0.1"];
+    const gateways = [await bootGateway({ args }), await bootGateway({ args })];
+    const port = await startHaproxy([
+      ...(manual.match(/^ {2}(balance|hash-type) .*$/gm) ?? []),
+      ...gateways.map((gateway, index) => `server gateway-${index} 127.0.0.1:${gateway.port} send-proxy-v2`),
+    ]);
+    const addresses = Array.from({ length: 12 }, (_, index) => `127.0.0.${index + 2}`);
+    for (const address of addresses) {
+      const connections = [await connectFrom(address, port), await connectFrom(address, port)];
+      await Promise.all(connections.map((connection) => connection.close()));
+    }
+    const served = gateways.map((gateway) => [...new Set(peers(gateway))]);
+    expect(served.flat().sort()).toEqual(addresses.sort());
+    expect(served.map(({ length }) => length)).not.toContain(0);
+  });
+
   it.each([["send-proxy"], ["send-proxy-v2"]])("have their own limits with %s", async (options) => {
     needs("loopback addresses beside 127.0.0.1");
     const args = ["--trusted-proxies", "127.0.0.1", "--max-connections-per-address", "1"];

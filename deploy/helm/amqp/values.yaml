@@ -117,6 +117,9 @@ service:
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
   externalTrafficPolicy: ""
+  # ClientIP sends a client's connections to one gateway, so that a stop closes them together and repeats no job.
+  # Clients that share an address then share a gateway. From outside the cluster, it needs externalTrafficPolicy: Local.
+  sessionAffinity: ""
   # Fixed ports for the types NodePort and LoadBalancer, as { amqp: 30671, management: 31671 }.
   nodePorts: {}
 

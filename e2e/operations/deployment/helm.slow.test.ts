@@ -34,7 +34,12 @@ const PLATFORM = {
   image: { repository: REQUIRED.image.repository, digest: DIGEST, pullPolicy: "Always" },
   serviceAccount: { create: true, annotations: { role: "broker" } },
   persistence: { size: "1Ti" },
-  service: { type: "LoadBalancer", management: false, loadBalancerSourceRanges: ["10.0.0.0/8"] },
+  service: {
+    type: "LoadBalancer",
+    management: false,
+    loadBalancerSourceRanges: ["10.0.0.0/8"],
+    sessionAffinity: "ClientIP",
+  },
   networkPolicy: { dns: [] },
   backup: { enabled: true, existingClaim: "backups" },
 };
@@ -132,6 +137,7 @@ describe.skipIf(lacksHelm)("the chart", () => {
     const named = (name: string, wanted: string) =>
       objects.find(({ kind, metadata }) => kind === wanted && metadata.name === name);
     expect(named("amqp", "Service").spec.ports).toEqual([expect.objectContaining({ port: 5671 })]);
+    expect(named("amqp", "Service").spec.sessionAffinity).toBe("ClientIP");
     expect(named("nats", "ConfigMap").data["nats.conf"]).toContain("max_file: 2048GB");
     expect(named("amqp-gateway", "Deployment").spec.template.spec.containers[0].image).toBe(
       `registry.example/amqp-gateway@${DIGEST}`,

@@ -9,7 +9,7 @@ spec:
   {{- if .Values.ipv6 }}
   ipFamilyPolicy: PreferDualStack
   {{- end }}
-  {{- range $field := list "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" }}
+  {{- range $field := list "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" "sessionAffinity" }}
   {{- with get $service $field }}
   {{ $field }}: {{ toJson . }}
   {{- end }}
