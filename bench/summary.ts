@@ -9,12 +9,14 @@ import { startRabbitMqWith } from "../e2e/clients/rabbitmq/rabbitmq.ts";
 import type { GatewayOptions } from "../e2e/harness/gateway.ts";
 import { LARGE_PAYLOADS, startNats } from "../e2e/harness/nats-server.ts";
 import { releaseAll } from "../e2e/harness/owned.ts";
+import { startSlowLink } from "../e2e/harness/slow-link.ts";
 import { Amqpload } from "./amqpload.ts";
 import { waitBesideFlood } from "./beside-flood.ts";
 import { type FLOORS, runRelayed, startRelay } from "./everyday/floors.ts";
 import { PATTERNS, type Pattern, runPattern } from "./everyday/patterns.ts";
 import { rateOf } from "./everyday/rows.ts";
-import { startSlowLink } from "./everyday/slow-link.ts";
+import { cpuSeconds } from "./processes.ts";
+import { type Figures, findRegressions } from "./regression.ts";
 import { median, type Row } from "./row.ts";
 import { AMQP10, entities, SERVICE_BUS_ROWS } from "./rows/amqp10.ts";
 import { CONSUME } from "./rows/consume.ts";
@@ -52,6 +54,7 @@ function fromPattern(pattern: Pattern): Scenario {
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "publish with 1,000 confirms outstanding": fromRow(PUBLISH, "window 1000, 1 KiB"),
   "publish, consume and acknowledge": fromRow(CONSUME, "prefetch 100, 1 KiB"),
+  "the same with bodies of 16 KiB": fromRow(CONSUME, "prefetch 100, 16 KiB"),
   "five priorities": fromRow(PROFILE, "five priorities"),
   "fan-out to ten queues": fromRow(CONSUME, "fan-out"),
   "AMQP 1.0": fromRow(AMQP10, "send + receive, 1 KiB"),
@@ -65,6 +68,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "bodies of 1 MiB": fromRow(LARGE, "ack, 1 MiB"),
   "1,000 busy classic queues": fromRow(MANY_QUEUES, "busy"),
   "wait beside a flood of 1 KiB bodies, in ms": (target) => waitBesideFlood(load, target, 1024, 100_000),
+  "wait beside a flood of 16 KiB bodies, in ms": (target) => waitBesideFlood(load, target, 16 * 1024, 15_000),
   "wait beside a flood of 1 MiB bodies, in ms": (target) => waitBesideFlood(load, target, 1024 * 1024, 300),
 };
 
@@ -76,6 +80,7 @@ const RELAYED: Readonly<Record<string, readonly [keyof typeof FLOORS, number]>> 
   "bodies of 1 MiB": ["large", 200],
 };
 
+const DEFAULT_PROFILE = "gateway, default profile";
 const NEEDS_RABBITMQ_PROFILE = new Set(["five priorities"]);
 
 async function startRabbitMq(): Promise<Target> {
@@ -90,48 +95,81 @@ async function start(options: GatewayOptions): Promise<Target> {
   return await startOurs({ ...options, env: { ...options.env, NATS_URL: link.url } });
 }
 
-type Round = () => Promise<number>;
+type Round = () => Promise<Figures>;
+
+function toRound(pids: Target["pids"], run: () => Promise<number>): Round {
+  return async () => {
+    const before = cpuSeconds(pids());
+    return { value: await run(), cpuSeconds: cpuSeconds(pids()) - before };
+  };
+}
 
 /** Starts the bare relay. Resolves to a function that finds its round for a scenario. */
 async function openRelay(): Promise<(name: string) => Round | undefined> {
   const [relay, nats] = await Promise.all([startRelay(), startNats(LARGE_PAYLOADS)]);
   return (name) => {
     const [key, count = 0] = RELAYED[name] ?? [];
-    return key && (() => rateOf(count, (meter) => runRelayed(relay.port, key, nats.port, count, meter)));
+    if (key === undefined) return undefined;
+    const run = (): Promise<number> => rateOf(count, (meter) => runRelayed(relay.port, key, nats.port, count, meter));
+    return toRound(() => [], run);
   };
 }
 
-/** The median of each column. The first round only warms them up. */
-async function medians(columns: readonly (Round | undefined)[]): Promise<(number | undefined)[]> {
-  const results = columns.map((run) => ({ run, rates: [] as number[] }));
+/** The medians of each column. The first round only warms them up. */
+async function medians(columns: readonly (Round | undefined)[]): Promise<(Figures | undefined)[]> {
+  const results = columns.map((run) => ({ run, rounds: [] as Figures[] }));
   for (let round = 0; round <= Number(values.rounds); round++) {
-    for (const { run, rates } of results) if (run !== undefined) rates.push(await run());
+    for (const { run, rounds } of results) if (run !== undefined) rounds.push(await run());
   }
-  return results.map(({ run, rates }) => run && median(rates.slice(1)));
+  return results.map(({ run, rounds }) => {
+    const medianOf = (field: keyof Figures): number => median(rounds.slice(1).map((figures) => figures[field]));
+    return run && { value: medianOf("value"), cpuSeconds: medianOf("cpuSeconds") };
+  });
+}
+
+/** A comparison with a baseline also shows the CPU time of a round. */
+function toCell(figures: Figures | undefined): string {
+  if (figures === undefined) return "–";
+  const value = figures.value.toLocaleString("en", { maximumSignificantDigits: 3 });
+  return values.baseline === undefined ? value : `${value} (${figures.cpuSeconds.toFixed(2)} s)`;
+}
+
+/** Starts the brokers, and returns them by the titles of their columns. */
+async function startTargets(): Promise<Map<string, Target>> {
+  const env = { AMQP_PROFILE: "rabbitmq", AMQP_QUORUM_QUEUES: "checkpoints", AMQP_SERVICEBUS_CONFIG: entities() };
+  const targets = new Map([["gateway", await start({ env })]]);
+  if (values.baseline === undefined) targets.set("RabbitMQ", await startRabbitMq());
+  else {
+    const program = [process.execPath, resolve(values.baseline, "apps/gateway/bin/amqp-gateway.js")] as const;
+    for (const title of ["baseline", "baseline again"]) targets.set(title, await start({ env, program }));
+  }
+  if (values["default-profile"])
+    targets.set(DEFAULT_PROFILE, await start({ env: { AMQP_PROFILE: "hip", AMQP_SERVICEBUS_CONFIG: entities() } }));
+  return targets;
 }
 
 try {
-  const env = { AMQP_PROFILE: "rabbitmq", AMQP_QUORUM_QUEUES: "checkpoints", AMQP_SERVICEBUS_CONFIG: entities() };
-  const program = values.baseline && resolve(values.baseline, "apps/gateway/bin/amqp-gateway.js");
-  const other = program ? await start({ env, program: [process.execPath, program] }) : await startRabbitMq();
-  const targets = [await start({ env }), other];
-  const titles = ["gateway", program ? "baseline" : "RabbitMQ"];
-  if (values["default-profile"]) {
-    targets.push(await start({ env: { AMQP_PROFILE: "hip", AMQP_SERVICEBUS_CONFIG: entities() } }));
-    titles.push("gateway, default profile");
-  }
+  const targets = await startTargets();
   const relayed = values.relay ? await openRelay() : undefined;
-  if (relayed !== undefined) titles.push("bare relay");
+  const titles = [...targets.keys(), ...(relayed === undefined ? [] : ["bare relay"])];
+  const regressions: string[] = [];
   console.log(`| scenario | ${titles.join(" | ")} |\n|---|${"--:|".repeat(titles.length)}`);
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     if (!new RegExp(values.only, "u").test(name)) continue;
-    const columns = targets.map((target, index) =>
-      index > 1 && NEEDS_RABBITMQ_PROFILE.has(name) ? undefined : () => scenario(target),
+    const columns = [...targets].map(([title, target]) =>
+      title === DEFAULT_PROFILE && NEEDS_RABBITMQ_PROFILE.has(name)
+        ? undefined
+        : toRound(target.pids, () => scenario(target)),
     );
-    const rates = await medians([...columns, relayed?.(name)]);
-    const cells = titles.map((_, index) => rates[index]?.toLocaleString("en", { maximumSignificantDigits: 3 }) ?? "–");
-    console.log(`| ${name} | ${cells.join(" | ")} |`);
+    const figures = await medians([...columns, relayed?.(name)]);
+    console.log(`| ${name} | ${titles.map((_, index) => toCell(figures[index])).join(" | ")} |`);
+    const [own, baseline, control] = figures;
+    if (values.baseline === undefined || !own || !baseline || !control) continue;
+    const found = findRegressions({ own, baseline, control, isWait: name.startsWith("wait") });
+    if (found.length > 0) regressions.push(`- ${name}: ${found.join(", and ")}`);
   }
+  if (values.baseline !== undefined)
+    console.log(`\nWorse than the baseline by more than its noise:\n${regressions.join("\n") || "- no row"}`);
 } finally {
   await releaseAll();
   load.remove();

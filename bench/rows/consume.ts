@@ -11,6 +11,7 @@ export const CONSUME: readonly Row[] = [
     { throughput: 2.2, cpu: 0.45 },
     { throughput: 3, cpu: 0.35 },
   ),
+  messageRow("publish + consume + ack, prefetch 100, 16 KiB", `${FLOW} -f 100 -s 16384 -n {n}`, 12_000, {}, {}),
   messageRow(
     "publish + consume + ack, prefetch 100, 12 B",
     `${FLOW} -f 100 -s 12 -n {n}`,
