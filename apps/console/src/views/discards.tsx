@@ -26,6 +26,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ["duplicate", "Duplicate"],
   ["undeliverable", "Undeliverable"],
   ["too_large", "Too large"],
+  ["invalid_subject", "Invalid NATS subject"],
   ["no_reply_to", "Answer without reply-to"],
 ]);
 

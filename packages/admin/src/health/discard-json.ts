@@ -17,6 +17,8 @@ export const REASONS: Readonly<Record<DiscardReason, string>> = {
   duplicate: "Duplicate detection had already seen this message id.",
   undeliverable: "Forwarding or a subscription's rule failed, or the message had no valid session id.",
   too_large: "The message was too large for the topic.",
+  invalid_subject:
+    "A NATS publisher used a subject that AMQP cannot express, such as one with a routing key over 255 bytes.",
   no_reply_to: "A NATS service has handled the message. Its answer was dropped, because the message had no reply-to.",
 };
 

@@ -13,6 +13,7 @@ export type DiscardReason =
   | "duplicate"
   | "undeliverable"
   | "too_large"
+  | "invalid_subject"
   | "no_reply_to";
 
 /** What became of the message. It still exists only if it was `dead_lettered`. */

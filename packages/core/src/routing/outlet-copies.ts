@@ -19,7 +19,7 @@ import type { Wait } from "./waiting-publishes.ts";
 
 interface PlannedMessage {
   readonly hiddenKeys?: readonly string[] | undefined;
-  readonly excluded?: ReadonlySet<string>;
+  readonly excluded?: ReadonlySet<string> | undefined;
 }
 
 export class OutletCopies {

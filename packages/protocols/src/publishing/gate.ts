@@ -243,8 +243,9 @@ function store(
   tag: number,
 ): void {
   const { route, others = [], properties, body, format, hiddenKeys } = message;
-  if (others.length === 0) virtualHost.publish(route, properties, body, sink, tag, format);
-  else virtualHost.publishToAll([route, ...others], properties, body, sink, tag, format, hiddenKeys);
+  const isPlain = others.length === 0 && message.routed === undefined && message.accepted === undefined;
+  if (isPlain) virtualHost.publish(route, properties, body, sink, tag, format);
+  else virtualHost.publishToAll([route, ...others], properties, body, sink, tag, format, hiddenKeys, message);
 }
 
 function flagsOf(properties: Uint8Array): number {

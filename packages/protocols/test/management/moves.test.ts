@@ -110,7 +110,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
       },
     }),
     get: async () => ({ delivery: ready.splice(0, 1).map(delivery)[0] }),
-    publish: (...[, , , sink, tag]: Parameters<VirtualHost["publish"]>) =>
+    publishToAll: (...[, , , sink, tag]: Parameters<VirtualHost["publishToAll"]>) =>
       sink.published(tag, store(1) as PublishOutcome),
     async commit(...[messages, settlements]: Parameters<VirtualHost["commit"]>) {
       const answer = store(messages.length);

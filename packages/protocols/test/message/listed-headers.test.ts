@@ -143,3 +143,11 @@ describe("from NATS", () => {
     fc.assert(property, SEEDED);
   });
 });
+
+it("a listed type stands for the header of that name too", () => {
+  const listed = new ListedHeaders(["type"]);
+  const headers = [["type", text("App.Placed")]] as const;
+  expect(listed.toHeaders({ headers })).toEqual([["type", "App.Placed"]]);
+  expect(listed.toHeaders({ type: "property", headers })).toEqual([["type", "property"]]);
+  expect(listed.toProperties([["Type", "App.Placed"]])).toEqual({ type: "App.Placed", headers });
+});
