@@ -285,6 +285,29 @@ describe("an AMQP request", () => {
     await expect.poll(stateOf(http(), "late")).toMatchObject({ state: "running", forwarded: 1 });
   });
 
+  it("for an absent service delays no other, and waits until its service starts or it expires", async () => {
+    const { channel, dead } = await withDeadLetters("to-any");
+    await channel.bindQueue("to-any", "amq.topic", "#");
+    await define(http(), "any", toNats("to-any", "any.>", { "call-timeout": 3_600, "src-prefetch-count": 5 }));
+    await startService("any.present", (_, message) => void message.respond("present"));
+    const call = await caller(channel);
+    void call("expiring", "hurried", { expiration: 500 }, "amq.topic");
+    const waiting = Array.from({ length: 200 }, (_, index) => call("absent", `${index}`, {}, "amq.topic"));
+    expect(`${(await call("present", "", {}, "amq.topic")).content}`).toBe("present");
+    expect((await next(dead)).properties.headers?.["x-first-death-reason"]).toBe("expired");
+    await startService("any.absent", (_, message) => void message.respond(message.data));
+    expect((await Promise.all(waiting)).map(({ content }) => Number(content))).toEqual([...waiting.keys()]);
+    await channel.unbindQueue("to-any", "amq.topic", "#");
+  });
+
+  it("for an absent service among several is rejected after the timeout", async () => {
+    const { channel, dead } = await withDeadLetters("to-none");
+    await define(http(), "none", toNats("to-none", "none.>", { "call-timeout": 0.2 }));
+    void (await caller(channel))("to-none", "unheard");
+    const { content, properties } = await next(dead);
+    expect([`${content}`, properties.headers?.["x-first-death-reason"]]).toEqual(["unheard", "rejected"]);
+  });
+
   it("is rejected after the timeout, and never sent twice", async () => {
     const { channel, dead } = await withDeadLetters("to-slow");
     const seen: string[] = [];
@@ -352,6 +375,13 @@ describe("a shovel for calls", () => {
     const refused = await asAda.ask("PUT", "parameters/shovel/%2F/s", { value: toNats("q", "open.x") });
     expect(refused.body.reason).toContain("needs the tag administrator");
 
+    await admin.ask("PUT", "permissions/%2F/ada", { configure: ".*", write: ".*", read: ".*" });
+    const uri = "amqp:///%2F";
+    const inlet = { "src-uri": uri, "src-queue": "s", "dest-uri": uri, "dest-exchange": "x", "reconnect-delay": 1 };
+    for (const value of [inlet, toNats("q", "open.x", { "nats-mode": "events" })])
+      expect((await asAda.ask("PUT", "parameters/shovel/%2F/s", { value })).body.reason).toContain("tag administrator");
+    await admin.ask("PUT", "permissions/%2F/ada", { configure: ".*", write: "^$", read: ".*" });
+
     await define(admin, "in", fromNats("secret.in", "in"), "terminated");
     expect((await stateOf(admin, "in")()).reason).toContain(
       "does not permit the gateway's login the subscription secret.in",
@@ -370,6 +400,14 @@ describe("a shovel for calls", () => {
       .toMatchObject({ state: "terminated", reason: expect.stringContaining("secret.out") });
     await admin.ask("DELETE", "parameters/shovel/%2F/out");
     expect(`${(await until(() => channel.get("out"))).content}`).toBe("kept");
+
+    await define(admin, "events", toNats("events", "secret.events", { "nats-mode": "events" }));
+    channel.sendToQueue("events", Buffer.from("kept"));
+    await expect
+      .poll(stateOf(admin, "events"))
+      .toMatchObject({ state: "blocked", forwarded: 0, reason: expect.stringContaining("secret.events") });
+    await admin.ask("DELETE", "parameters/shovel/%2F/events");
+    expect(`${(await until(() => channel.get("events"))).content}`).toBe("kept");
 
     app.subscribe("open.fine", { callback: (_, message) => void message.respond("fine") });
     await app.flush();

@@ -51,6 +51,9 @@ it("the API accepts the example of every key", async () => {
     queue: examples(keys.CALL_FROM_NATS_KEYS, /exchange/),
     exchange: examples(keys.CALL_FROM_NATS_KEYS, /dest-queue/),
     service: examples(keys.CALL_TO_NATS_KEYS),
+    "events-queue": examples(keys.EVENTS_FROM_NATS_KEYS, /exchange/),
+    "events-exchange": examples(keys.EVENTS_FROM_NATS_KEYS, /dest-queue/),
+    "events-out": examples(keys.EVENTS_TO_NATS_KEYS),
   }))
     await accept("PUT", `parameters/shovel/%2F/call-${name}`, { value });
 

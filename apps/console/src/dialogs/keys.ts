@@ -205,3 +205,27 @@ export const CALL_TO_NATS_KEYS: Keys = {
   "dest-subject": text("NATS subject", "math.add", "A final .> stands for the routing key."),
   ...CALL_KEYS,
 };
+
+const EVENTS_MODE = choice("NATS mode", "events");
+
+export const EVENTS_FROM_NATS_KEYS: Keys = {
+  "nats-mode": EVENTS_MODE,
+  "src-protocol": choice("Source protocol", "nats"),
+  "src-subject": text("NATS subject", "shop.>", "A final .> stands for the routing key."),
+  "dest-uri": text("Destination URI", "amqp://", LOCAL_URI),
+  "dest-exchange": text("Destination exchange", "amq.topic"),
+  "dest-exchange-key": text("Routing key", "placed"),
+  "dest-queue": text("Destination queue", "orders", "Use instead of an exchange."),
+  "dest-publish-properties": ofType("JSON")("Properties", '{"type":"Shop.Placed"}', "Each event gets these."),
+};
+
+export const EVENTS_TO_NATS_KEYS: Keys = {
+  "nats-mode": EVENTS_MODE,
+  "src-uri": text("Source URI", "amqp://", LOCAL_URI),
+  "src-queue": text("Source queue", "to-nats", "Events wait here while the shovel does not run."),
+  "src-exchange": text("Source exchange", "amq.topic", "The shovel binds the queue to it."),
+  "src-exchange-key": text("Source binding key", "#"),
+  "dest-protocol": choice("Destination protocol", "nats"),
+  "dest-subject": text("NATS subject", "billing.>", "A final .> stands for the routing key."),
+  "src-prefetch-count": number("Prefetch", "1000"),
+};

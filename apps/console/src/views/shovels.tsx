@@ -9,7 +9,14 @@ import { type Column, Table, Trouble } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { Field } from "../dialogs/fields.tsx";
-import { CALL_FROM_NATS_KEYS, CALL_TO_NATS_KEYS, type Keys, SHOVEL_KEYS } from "../dialogs/keys.ts";
+import {
+  CALL_FROM_NATS_KEYS,
+  CALL_TO_NATS_KEYS,
+  EVENTS_FROM_NATS_KEYS,
+  EVENTS_TO_NATS_KEYS,
+  type Keys,
+  SHOVEL_KEYS,
+} from "../dialogs/keys.ts";
 import { Remove } from "../dialogs/topology-actions.tsx";
 import type { Route } from "../route.ts";
 
@@ -55,8 +62,38 @@ const CALLS_TO_NATS: Kind = {
   keys: CALL_TO_NATS_KEYS,
   initial: (local) => ({ "src-uri": local, "src-queue": "", "dest-protocol": "nats", "dest-subject": "" }),
 };
+const EVENTS_FROM_NATS: Kind = {
+  label: "New events from NATS",
+  tag: "administrator",
+  keys: EVENTS_FROM_NATS_KEYS,
+  initial: (local) => ({
+    "nats-mode": "events",
+    "src-protocol": "nats",
+    "src-subject": "",
+    "dest-uri": local,
+    "dest-exchange": "",
+  }),
+};
+const EVENTS_TO_NATS: Kind = {
+  label: "New events to NATS",
+  tag: "administrator",
+  keys: EVENTS_TO_NATS_KEYS,
+  initial: (local) => ({
+    "nats-mode": "events",
+    "src-uri": local,
+    "src-queue": "",
+    "src-exchange": "",
+    "dest-protocol": "nats",
+    "dest-subject": "",
+  }),
+};
+
+/** A form's empty entry with one of these keys counts as absent. */
+const isOptional = (key: string, kind: Kind): boolean =>
+  key.endsWith("-queue") || (key.endsWith("-exchange") && (kind === EVENTS_FROM_NATS || kind === EVENTS_TO_NATS));
 
 function kindOf(value: Value): Kind {
+  if (value["nats-mode"] === "events") return value["src-protocol"] === "nats" ? EVENTS_FROM_NATS : EVENTS_TO_NATS;
   if (value["src-protocol"] === "nats") return CALLS_FROM_NATS;
   return value["dest-protocol"] === "nats" ? CALLS_TO_NATS : MESSAGES;
 }
@@ -79,7 +116,7 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
       cell: ({ state, reason, failed, last_error: lastError }) => (
         <>
           <span class={`badge ${reason ? "bad" : state === "running" ? "good" : ""}`}>{state}</span>{" "}
-          {reason ?? (lastError && `Failed calls: ${failed}. The latest: ${lastError}`)}
+          {reason ?? (lastError && `Failed: ${failed}. The latest: ${lastError}`)}
         </>
       ),
     },
@@ -108,7 +145,7 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
         {isOfAll(route) ? (
           <ChooseVhost />
         ) : (
-          [MESSAGES, CALLS_FROM_NATS, CALLS_TO_NATS].map((kind) => (
+          [MESSAGES, EVENTS_FROM_NATS, EVENTS_TO_NATS, CALLS_FROM_NATS, CALLS_TO_NATS].map((kind) => (
             <NewShovel key={kind.label} kind={kind} path={pathIn(vhost)} vhost={vhost} />
           ))
         )}
@@ -118,7 +155,7 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
         caption="Shovels"
         columns={columns}
         items={data}
-        none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one. With a NATS end, it carries calls."
+        none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one. With a NATS end, it carries events or calls."
       />
     </>
   );
@@ -166,7 +203,7 @@ function NewShovel({
         const name = form.text("name");
         await checkIsNew(path, "shovel", name);
         const entries = Object.entries(form.object("definition"));
-        const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !key.endsWith("-queue")));
+        const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !isOptional(key, kind)));
         await send("PUT", `${path}/${pathOf(name)}`, { value });
         return `Saved the shovel ${name}.`;
       }}

@@ -1,5 +1,6 @@
 /** `amqp-gateway shovel`: the dynamic shovels of the RabbitMQ profile. The gateways run them. */
 import { readFileSync } from "node:fs";
+import process from "node:process";
 import {
   describeEnds,
   findShovel,
@@ -20,7 +21,7 @@ import { gatherSettings } from "../config/sources/gather.ts";
 import { settingFlags } from "../config/sources/options.ts";
 import { addToAudit } from "../nats/command-audit.ts";
 import { printJson, printTable } from "./output.ts";
-import { addPlace, granted, manage } from "./visit.ts";
+import { addPlace, chosenVhost, granted, manage } from "./visit.ts";
 
 const EXAMPLE = '{"src-uri":"amqp://","src-queue":"jobs","dest-uri":"amqp://","dest-queue":"archive"}';
 
@@ -45,17 +46,22 @@ export function addShovels(line: Command, machine: Machine, examples: (line: str
     });
 
   addPlace(
-    add("list", "print the shovels of all virtual hosts, with their state", "list").option("--json", "print JSON"),
-  ).action(({ json }: { readonly json?: true }, command: Command) =>
+    add("list", "print the shovels of all virtual hosts or of one, with their state", "list").option(
+      "--json",
+      "print JSON, the default in a pipe",
+    ),
+    { coversAll: true },
+  ).action(({ json = !process.stdout.isTTY }: { readonly json?: boolean }, command: Command) =>
     onRoot(command, async (root) => {
-      const states = await shovelStates(root);
+      const chosen = chosenVhost(command);
+      const states = (await shovelStates(root)).filter(({ vhost }) => chosen === undefined || vhost === chosen);
       if (json) return printJson(states);
       const rows = states.map((each) => [
         `${each.vhost}`,
         `${each.name}`,
         `${each.state}`,
         Number(each.forwarded ?? 0),
-        `${each.reason ?? describeFailedCalls(each)}`,
+        `${each.reason ?? describeFailures(each)}`,
       ]);
       printTable(["vhost", "shovel", "state", "forwarded", "reason"], rows);
     }),
@@ -93,8 +99,8 @@ export function addShovels(line: Command, machine: Machine, examples: (line: str
   );
 }
 
-function describeFailedCalls({ failed, last_error: reason }: Readonly<Record<string, unknown>>): string {
-  return reason === undefined ? "" : `failed calls: ${failed}; the latest: ${reason}`;
+function describeFailures({ failed, last_error: reason }: Readonly<Record<string, unknown>>): string {
+  return reason === undefined ? "" : `failed: ${failed}; the latest: ${reason}`;
 }
 
 function existing(root: Management, vhost: string, name: string): Parameter {

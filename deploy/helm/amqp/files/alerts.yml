@@ -195,6 +195,14 @@ groups:
           summary: "The shovel {{ $labels.shovel }} moves no messages"
           description: "amqp-gateway status has the reason."
 
+      - alert: AmqpShovelRejecting
+        expr: max by (job, namespace, vhost, shovel) (amqp_trouble{kind="shovel-rejecting"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The shovel {{ $labels.shovel }} rejects or drops messages"
+          description: "amqp-gateway status has the reason and the remedy."
+
       - alert: AmqpNatsHeadersDiffer
         expr: max by (job, namespace) (amqp_trouble{kind="nats-headers-differ"})
         for: 15m

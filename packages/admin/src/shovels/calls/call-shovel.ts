@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalEndpoint } from "../endpoint.ts";
+import type { Fault } from "../failures.ts";
 import type { PumpStatus } from "../pump.ts";
 import { CallContent } from "./content.ts";
 import type { CallDefinition } from "./definition.ts";
@@ -16,6 +17,12 @@ const STOP_TIMEOUT_MS = 2_000;
 const STOP_POLL_MS = 20;
 /** The shovel counts as blocked for this long after its destination last failed. A request without a service is retried sooner. */
 const BLOCKED_MS = 3_000;
+
+const EVENTS_REMEDY = 'to carry one-way events, delete the shovel, and create it again with "nats-mode": "events"';
+const ONLY_EVENTS: Fault = {
+  reason: "it carries calls, but none of its messages had a reply address",
+  remedy: EVENTS_REMEDY,
+};
 
 export interface CallShovelOptions {
   readonly definition: CallDefinition;
@@ -33,6 +40,8 @@ export class CallShovel {
   readonly #stopping: AbortController = new AbortController();
   #state: Pick<PumpStatus, "state" | "reason" | "since"> = { state: "starting", since: Date.now() };
   #counts: { forwarded: number; failed: number; lastError?: string } = { forwarded: 0, failed: 0 };
+  /** The kinds of message that have found no answer. */
+  readonly #unanswered: Set<"call" | "event"> = new Set();
   #calls: Calls | undefined;
   #endSession: () => void = () => undefined;
   #unblock: NodeJS.Timeout | undefined;
@@ -43,7 +52,10 @@ export class CallShovel {
   }
 
   get status(): PumpStatus {
-    return { ...this.#state, ...this.#counts, pending: this.#calls?.pending ?? 0 };
+    const seesOnlyEvents =
+      this.#counts.forwarded === 0 && this.#unanswered.has("event") && !this.#unanswered.has("call");
+    const warning = seesOnlyEvents ? ONLY_EVENTS : undefined;
+    return { ...this.#state, ...this.#counts, warning, pending: this.#calls?.pending ?? 0 };
   }
 
   async stop(): Promise<void> {
@@ -104,7 +116,7 @@ export class CallShovel {
     const [stream] = await nats.streamsOn(definition.subject).catch(() => []);
     if (stream !== undefined)
       throw new Error(
-        `the stream ${stream} stores ${definition.subject}, and would answer each call: use another subject`,
+        `the stream ${stream} stores ${definition.subject}, and would answer each call: use another subject, or "nats-mode": "events"`,
       );
     if (queue !== undefined) await amqp.ensureQueue(queue, queueArguments);
   }
@@ -120,9 +132,10 @@ export class CallShovel {
     clearTimeout(this.#unblock);
   }
 
-  #reports(): Pick<CallSession, "answered" | "failed" | "blocked"> {
+  #reports(): Pick<CallSession, "answered" | "unanswered" | "failed" | "blocked"> {
     return {
       answered: () => void this.#counts.forwarded++,
+      unanswered: ({ hasReplyAddress }) => void this.#unanswered.add(hasReplyAddress ? "call" : "event"),
       failed: (reason) => {
         this.#counts.failed++;
         this.#counts.lastError = reason;

@@ -6,8 +6,8 @@ import type { Delivery, NativeHeader } from "@amqp/core/ports";
 import { ListedHeaders, propertiesOf, textOf } from "@amqp/protocols";
 import type { NatsMessage } from "./nats.ts";
 
-/** These cross in calls even if AMQP_NATS_HEADERS does not list them. */
-const ALWAYS_LISTED = ["Content-Type", "Content-Encoding", "traceparent", "tracestate"];
+/** These cross in calls and events even if AMQP_NATS_HEADERS does not list them. */
+export const ALWAYS_LISTED: readonly string[] = ["Content-Type", "Content-Encoding", "traceparent", "tracestate"];
 /** Every answer has this header too, so that no gateway can take it for a stream's acknowledgement. */
 const NATS_HOPS = "Amqp-Hops";
 const AMQP_HOPS = "x-nats-hops";
@@ -126,7 +126,7 @@ function correlate({ correlationId, messageId, headers = [] }: Properties): {
   };
 }
 
-function natsHeader({ headers }: NatsMessage, name: string): string | undefined {
+export function natsHeader({ headers }: NatsMessage, name: string): string | undefined {
   return headers.find(([each]) => each.toLowerCase() === name.toLowerCase())?.[1];
 }
 

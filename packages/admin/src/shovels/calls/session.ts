@@ -14,6 +14,8 @@ export interface CallSession {
   answered(): void;
   /** Counts a call that was refused, dropped or not answered. */
   failed(reason: string): void;
+  /** Notes whether a message that has found no answer had a reply address. */
+  unanswered(message: { readonly hasReplyAddress: boolean }): void;
   /** The destination takes no calls at this moment. */
   blocked(reason: string): void;
   /** Ends the session. */

@@ -11,6 +11,7 @@ import { type AmqpMessage, Failure, hopOf, MAX_HOPS, readAmqp, toErrorAnswer } f
 import type { NatsMessage } from "./nats.ts";
 import type { CallSession, Calls } from "./session.ts";
 import { hasWildcard, toCallSubject } from "./subjects.ts";
+import { WaitingRequests } from "./waiting-requests.ts";
 
 const RETRY_DELAY_MS = 1_000;
 
@@ -18,11 +19,15 @@ export class CallsToService implements Calls {
   readonly #session: CallSession;
   readonly #queue: string;
   readonly #stopping: AbortController = new AbortController();
+  /** Only if the routing key chooses among several services. */
+  readonly #waiting: WaitingRequests | undefined;
   #pending = 0;
 
   constructor(session: CallSession) {
     this.#session = session;
     this.#queue = session.definition.amqp.queue ?? "";
+    const { subject, timeoutMs } = session.definition;
+    this.#waiting = hasWildcard(subject) ? new WaitingRequests(timeoutMs) : undefined;
     // Each request that waits for a service listens to the signal.
     setMaxListeners(0, this.#stopping.signal);
   }
@@ -34,20 +39,24 @@ export class CallsToService implements Calls {
   async start(): Promise<void> {
     const { definition, amqp, lost } = this.#session;
     await amqp.subscribe(this.#queue, definition.maxPending, {
-      deliver: (delivery, settle) => void this.#received(delivery, settle),
+      deliver: (delivery, settle, setAside) => void this.#received(delivery, settle, setAside),
       failed: lost,
     });
   }
 
   async stopTaking(): Promise<void> {
     this.#stopping.abort();
+    this.#waiting?.close();
   }
 
-  async #received(delivery: Delivery, settle: (outcome: Outcome) => void): Promise<void> {
+  async #received(delivery: Delivery, settle: (outcome: Outcome) => void, setAside: () => void): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     this.#pending++;
     try {
-      settle(await this.#call(delivery));
+      const outcome = await this.#call(delivery, () => settle("release"));
+      if (outcome !== "waits") return settle(outcome);
+      delivery.dropContent?.();
+      setAside();
     } catch (error) {
       this.#session.failed((error as Error).message);
       settle("discard");
@@ -57,11 +66,15 @@ export class CallsToService implements Calls {
   }
 
   /** Rejects with the reason why the request is to be rejected. */
-  async #call(delivery: Delivery): Promise<Outcome> {
-    const { definition, nats, content, answered, blocked } = this.#session;
+  async #call(delivery: Delivery, release: () => void): Promise<Outcome | "waits"> {
+    const { definition, nats, content, answered, unanswered, blocked } = this.#session;
     const subject = toCallSubject(definition.subject, delivery.routingKey);
-    if (subject === undefined) throw new Error("a routing key had a wildcard, a space or an empty word");
     const request = readAmqp(delivery);
+    const hasReplyAddress = Boolean(request.properties.replyTo);
+    if (subject === undefined) {
+      unanswered({ hasReplyAddress });
+      throw new Error("a routing key had a wildcard, a space or an empty word");
+    }
     const hop = hopOf(request);
     if (hop > MAX_HOPS) {
       const reason = "the call circles between NATS and AMQP";
@@ -69,6 +82,8 @@ export class CallsToService implements Calls {
       throw new Error(reason);
     }
     const answer = await nats.request(subject, content.requestToNats(request, hop), definition.timeoutMs);
+    if (typeof answer === "string") unanswered({ hasReplyAddress });
+    if (answer !== "no-responders") this.#waiting?.serviceFound(subject);
     if (answer === "timeout") throw new Error(`${subject} was not answered within ${definition.timeoutMs / 1000} s`);
     if (typeof answer !== "string") {
       await this.#answer(delivery, request, answer);
@@ -78,8 +93,11 @@ export class CallsToService implements Calls {
     const reason =
       answer === "denied" ? `NATS does not permit a request on ${subject}` : `no NATS service answers ${subject}`;
     blocked(reason);
-    // One client's routing key must not hold up the calls of the others for good.
-    if (answer === "denied" && hasWildcard(definition.subject)) throw new Error(reason);
+    // One client's routing key must not hold up the calls of the others.
+    if (this.#waiting !== undefined) {
+      if (answer === "no-responders" && this.#waiting.add(subject, delivery.sequence, release)) return "waits";
+      throw new Error(reason);
+    }
     await sleep(RETRY_DELAY_MS, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
     // The queue delivers it again, unless it has expired.
     return "release";

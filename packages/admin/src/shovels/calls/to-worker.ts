@@ -63,8 +63,9 @@ export class CallsToWorker implements Calls {
   }
 
   #received(request: NatsRequest): void {
-    const { definition, failed } = this.#session;
+    const { definition, failed, unanswered } = this.#session;
     if (!isReplySubject(request.reply, definition.replyPrefix)) {
+      unanswered({ hasReplyAddress: request.reply !== "" });
       failed("a request was dropped, because it had no reply subject below _INBOX or src-reply-prefix");
       return;
     }
@@ -131,6 +132,7 @@ export class CallsToWorker implements Calls {
 
   #refuse({ replySubject, hop }: Caller, code: number, reason: string): void {
     this.#session.failed(reason);
+    this.#session.unanswered({ hasReplyAddress: true });
     try {
       this.#session.nats.publish(replySubject, toErrorAnswer(code, reason, hop));
     } catch {

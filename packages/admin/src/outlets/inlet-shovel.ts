@@ -1,0 +1,66 @@
+/** The ends of an inlet's pump. NATS has confirmed its messages without any of the gateway's checks. */
+
+import { hash } from "node:crypto";
+import { decodeProperties, encodeProperties, type Properties } from "@amqp/codec";
+import type { Delivery } from "@amqp/core/ports";
+import { contentOf, type RelayedMessage } from "@amqp/protocols";
+import type { Logger } from "pino";
+import { toPrefetch } from "../shovels/definition.ts";
+import type { LocalEndpoint } from "../shovels/endpoint.ts";
+import { joinProperties, readEventProperties } from "../shovels/events/properties.ts";
+import { type PumpRoute, receiveDeliveries, unlessInvalid } from "../shovels/pump-route.ts";
+import { adoptInlet, type Inlet, queueArgumentsIn } from "./inlets.ts";
+
+interface InletOptions {
+  readonly log: Logger;
+  openAmqp(): Promise<LocalEndpoint>;
+  /** As in `OutgoingMessage`. */
+  isForwarded(queue: string): boolean;
+}
+
+/** @throws InvalidShovel */
+export function inletRoute(
+  inlet: Inlet,
+  { log, openAmqp, isForwarded }: InletOptions,
+): PumpRoute<LocalEndpoint, LocalEndpoint> {
+  const { vhost, name } = inlet;
+  const configured = readEventProperties(inlet.properties, "dest-publish-properties");
+  const convert = (delivery: Delivery): RelayedMessage => toMessage(delivery, inlet, configured);
+  return {
+    openSource: openAmqp,
+    prepareSource: async (source, receiver) => {
+      await source.ensureQueue(name, queueArgumentsIn(source.management));
+      // An inlet without a guard must still forward.
+      await adoptInlet(source.management, inlet).catch((err: unknown) =>
+        log.warn({ err, vhost, shovel: name }, "an inlet could not be guarded"),
+      );
+      await source.subscribe(name, toPrefetch(undefined), receiveDeliveries(receiver, convert));
+      return Number.POSITIVE_INFINITY;
+    },
+    openDestination: openAmqp,
+    prepareDestination: async () => undefined,
+    address: (message, progress, destination) =>
+      unlessInvalid({ ...message, mandatory: false, isForwarded, progress }, destination),
+    mayRequeueCopy: false,
+  };
+}
+
+function toMessage(delivery: Delivery, inlet: Inlet, configured: Properties): RelayedMessage {
+  const message = { exchange: inlet.exchange, routingKey: delivery.routingKey, ...contentOf(delivery) };
+  try {
+    const own = decodeProperties(message.properties);
+    if (own.messageId !== undefined && inlet.properties === undefined) return message;
+    // NServiceBus refuses a message without an id.
+    const messageId = own.messageId ?? stableId(delivery, inlet);
+    return { ...message, properties: encodeProperties(joinProperties({ ...own, messageId }, configured)) };
+  } catch {
+    // A text that is not UTF-8 can be too long to encode again.
+    return message;
+  }
+}
+
+/** A UUID of version 8 that stays the same when the message is repeated. The time tells a restored stream's apart. */
+function stableId({ sequence, time }: Delivery, { vhost, name }: Inlet): string {
+  const digits = hash("sha256", JSON.stringify([vhost, name, sequence, time]));
+  return digits.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
+}
