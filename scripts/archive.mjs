@@ -86,6 +86,9 @@ async function addGateway(target, scratch, env) {
   // The root's manifest lists the dependencies of all packages.
   for (const file of ["package.json", "pnpm-lock.yaml", "pnpm-workspace.yaml", ".pnpmfile.cjs"])
     cpSync(join(clone, file), join(scratch, file));
+  // The hoisted layout installs the dependencies of every project in the lock file, whatever the filter says.
+  const lockFile = join(scratch, "pnpm-lock.yaml");
+  writeFileSync(lockFile, withRootImporterOnly(readFileSync(lockFile, "utf8")));
   const layout = ["--config.node-linker=hoisted", "--config.package-import-method=copy"];
   const install = ["install", "--prod", "--frozen-lockfile", "--prefer-offline", "--ignore-scripts", ...layout];
   await output("pnpm", ["--filter", "amqp", ...install], { cwd: scratch, env });
@@ -94,6 +97,16 @@ async function addGateway(target, scratch, env) {
   }))
     rmSync(join(scratch, unused), { recursive: true, force: true });
   renameSync(join(scratch, "node_modules"), join(target, "node_modules"));
+}
+
+/**
+ * Removes the workspace's other projects from a lock file.
+ * @param {string} lock
+ */
+function withRootImporterOnly(lock) {
+  const importers = /^(importers:\s+\.:\r?\n(?: {4}.*\r?\n)+)[\s\S]*?^(?=packages:)/m;
+  if (!importers.test(lock)) throw new Error("pnpm-lock.yaml does not begin its importers with the root");
+  return lock.replace(importers, "$1\n");
 }
 
 /**

@@ -14,8 +14,20 @@ jobs:
       - uses: actions/checkout@v7
       - name: Compare the tag with the version
         run: node --input-type=module -e 'await (await import("./scripts/publish.mjs")).checkReleasable(".", process.env)'
-  image:
+  tarball:
     needs: check
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - name: Try the tarball
+        run: npm run release && npm exec --yes --package ./release/amqp-gateway-*.tgz -- amqp-gateway --version
+  # Nothing is published until the tarball and every archive have been built and started.
+  image:
+    needs: [tarball, archive]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:
@@ -123,8 +135,6 @@ jobs:
           node-version: "24"
       # npm exchanges the job's identity for a short-lived token: see CONTRIBUTING.md.
       - run: npm install --global npm@12
-      - name: Try the tarball
-        run: npm run release && npm exec --yes --package ./release/amqp-gateway-*.tgz -- amqp-gateway --version
       - run: npm run release -- --publish
         env:
           NPM_CONFIG_PROVENANCE: "true"

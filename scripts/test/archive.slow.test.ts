@@ -1,7 +1,17 @@
 /** The archive needs nothing installed, and the manual's fixtures start their brokers from it. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire } from "node:module";
 import { basename, delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -12,6 +22,7 @@ import { folderFrom, missingRecipeLibraries } from "../../e2e/clients/recipes/re
 import { own, releaseAll, temporaryFolder } from "../../e2e/harness/owned.ts";
 import { missing } from "../../e2e/harness/script.ts";
 import { output, root } from "../child.mjs";
+import { productionPackages } from "./production-packages.ts";
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 });
 
@@ -23,11 +34,13 @@ const RUNTIME = /^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|stdc\+\+|gcc_s)\.so.*
 
 let rootFolder: string;
 let name: string;
+let archiveBytes: number;
 let env: NodeJS.ProcessEnv;
 
 beforeAll(async () => {
   const [out, bin] = [temporaryFolder("amqp-archive"), temporaryFolder("amqp-bin")];
   const file = (await output(process.execPath, ["scripts/archive.mjs", "--out", out])).trim();
+  archiveBytes = statSync(file).size;
   rootFolder = temporaryFolder("amqp root");
   await output("tar", ["-xzf", file], { cwd: rootFolder });
   name = basename(file, ".tar.gz");
@@ -53,6 +66,14 @@ test("it names its versions, and has their licences", async () => {
   );
   expect(readFileSync(join(checkout, "tools/toolchain/package.json"), "utf8")).toContain(`"${node?.trim()}"`);
   expect(readdirSync(join(folder, "licenses"))).toEqual(["amqp-gateway.txt", "nats-server.txt", "node.txt"]);
+});
+
+test("it has exactly the gateway's production dependencies, in at most 70 MB", () => {
+  const modules = join(rootFolder, name, "gateway/node_modules");
+  const manifests = globSync(["{,**/node_modules/}{*,@*/*}/package.json"], { cwd: modules });
+  const packed = manifests.map((file) => JSON.parse(readFileSync(join(modules, file), "utf8")));
+  expect(new Set(packed.map((each) => `${each.name}@${each.version}`))).toEqual(productionPackages());
+  expect(archiveBytes).toBeLessThanOrEqual(70_000_000);
 });
 
 test("one with a nats-server that has known faults cannot be published", async () => {

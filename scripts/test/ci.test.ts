@@ -103,3 +103,10 @@ it("a run updates the costs of its own files, and drops those of deleted files",
   recordCosts(folder, { a: [4.2, 5] });
   expect(readCosts(folder)).toEqual({ a: [5, 5], b: [2, 2] });
 });
+
+it("a release publishes nothing before its archives and its tarball were tried", () => {
+  const jobs = readFileSync(new URL(".github/workflows/release.yml", root), "utf8").split(/^ {2}(?=\w+:$)/m);
+  const needsOf = (job: string): string => /needs: (.*)/.exec(job)?.[1] ?? "";
+  const publishing = jobs.filter((job) => /: write$/m.test(job));
+  expect(publishing.map(needsOf)).toEqual(["[tarball, archive]", "[image, archive]"]);
+});

@@ -7,6 +7,7 @@ import { createSecureContext } from "node:tls";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectAmqp } from "amqplib";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
+import { productionPackages } from "../../../scripts/test/production-packages.ts";
 import { GO_BUILD_TIMEOUT_MS } from "../../clients/go/go.ts";
 import { folderWith, missingRecipeLibraries, RECIPES } from "../../clients/recipes/recipes.ts";
 import { takePackagingTurns } from "../../harness/full-run.ts";
@@ -51,6 +52,12 @@ describe.skipIf(whyNoPodman())("the image", () => {
   afterEach(async () => {
     await endTest();
     await podman.removeAll();
+  });
+
+  it("has only the gateway's production dependencies", async () => {
+    const container = await run({ command: ["dev"] });
+    const folders = (await container.exec("ls", "/opt/amqp/node_modules/.pnpm")).match(/^\S+?@[^_\s]+/gm) ?? [];
+    expect(new Set(folders.map((name) => name.replace("+", "/")))).toEqual(productionPackages());
   });
 
   describe("in the place of RabbitMQ's", () => {
