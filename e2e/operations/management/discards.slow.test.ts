@@ -149,11 +149,13 @@ it("lists a deleted and an expired queue, and starts a new queue of that name at
   await channel.deleteQueue("gone");
   await channel.assertQueue("gone");
   expect(await countsOf("queues/shop/gone")).toEqual({});
-  await channel.assertQueue("unused", { expires: 1 });
+  await channel.assertQueue("empty", { expires: 1 });
+  await channel.assertQueue("unused", { expires: 3_000 });
+  await publish(channel, "", "unused", {});
   await expect
     .poll(() => http.get("discards/shop?reason=deleted"), POLL)
     .toMatchObject([
-      { name: "unused", messages: null },
+      { name: "unused", messages: 1 },
       { name: "gone", messages: 2 },
     ]);
 });

@@ -30,6 +30,7 @@ export const OUTCOMES: Readonly<Record<DiscardOutcome, string>> = {
   dead_letter_cycle: "The dead letter was dropped, because it had already died in its target queue.",
   dead_letter_refused: "The dead letter was lost, because its target queue was full.",
   dead_letter_abandoned: "These dead letters were lost, because they still waited for a target queue or for storage.",
+  dead_letter_queue_expired: "These messages were not dead-lettered, because their queue expired before they did.",
 };
 
 /** The reasons by which discards can be selected. */

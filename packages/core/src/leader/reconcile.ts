@@ -24,6 +24,7 @@ import type { ConsumerFilters } from "./consumer-filters.ts";
 import { type LeaderContext, leaderTask, queueLock } from "./context.ts";
 import { reportUnfinished } from "./endings.ts";
 import type { Exchanges } from "./exchanges.ts";
+import { countUnowned, leftoversOf, reportLeftovers } from "./leftovers.ts";
 import type { MemoryConsumers } from "./memory-consumers.ts";
 import type { OwnerRegistry } from "./owners.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
@@ -163,8 +164,11 @@ async function reconcileQueue(
       ? !(await holdsAny(context, queue, 0, await context.jetstream.lastSequence()))
       : isLost || state.pending + state.ackPending === 0);
   const verdict = queue.state !== "ready" || isStray ? REQUESTED : verdictOn(context, queue, restart);
+  const isCounted = verdict !== undefined && queue.state === "ready" && queue.level === undefined;
+  const leftovers = isCounted ? await leftoversOf(countUnowned(context, queue)) : 0;
   const ended = verdict && (await parts.lifecycle.beginDeletion(queue, verdict));
   if (ended !== undefined) {
+    reportLeftovers(context, queue, leftovers);
     if (queue.state === "ready") reportUnfinished(context, queue);
     for (const exchange of await parts.lifecycle.finishDeletion(ended)) unbound.add(exchange);
     return;

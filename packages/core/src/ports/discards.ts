@@ -24,7 +24,8 @@ export type DiscardOutcome =
   | "dead_letter_unroutable"
   | "dead_letter_cycle"
   | "dead_letter_refused"
-  | "dead_letter_abandoned";
+  | "dead_letter_abandoned"
+  | "dead_letter_queue_expired";
 
 /** The queue, exchange or Service Bus entity that discards a message. */
 export interface DiscardPlace {

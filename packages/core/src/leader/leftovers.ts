@@ -1,0 +1,51 @@
+/**
+ * Counts and reports the messages that end with a queue which no client deletes. A count is exact or unknown, and never prevents
+ * the deletion.
+ */
+import type { Queue } from "@amqp/topology";
+import { within } from "@amqp/util";
+import { usesReader } from "../ports/queue-storage.ts";
+import { shownName } from "../ports/shown-name.ts";
+import { holdsAny } from "../storage/stream-search.ts";
+import type { LeaderContext } from "./context.ts";
+
+/** A closing connection or a declaration of the same name may wait for the count, so this is less than either of them waits. */
+const COUNT_TIMEOUT_MS = 1_000;
+
+/** A number of messages; null if it is unknown. */
+export type Leftovers = number | null;
+
+/** Resolves to null if the count fails or takes too long. */
+export async function leftoversOf(
+  counting: Promise<Leftovers>,
+  timeoutMs: number = COUNT_TIMEOUT_MS,
+): Promise<Leftovers> {
+  return (await within(timeoutMs, counting).catch(() => null)) ?? null;
+}
+
+/** Counts a queue that can have no owner. Without a consumer in NATS, only its owner knew which messages were acknowledged. */
+export async function countUnowned(context: LeaderContext, queue: Queue): Promise<Leftovers> {
+  const { jetstream, topology } = context;
+  const count = async (level: Queue): Promise<Leftovers> => {
+    if (!(await holdsAny(context, level, level.from, await jetstream.lastSequence()))) return 0;
+    const state = usesReader(level) ? undefined : await jetstream.consumerState(level.name);
+    return state?.queueId === level.id ? state.pending + state.ackPending : null;
+  };
+  const counts = await Promise.all([queue, ...topology.levelsOf(queue)].map(count));
+  return counts.reduce((sum, each) => (sum === null || each === null ? null : sum + each));
+}
+
+/** Lists the messages of a queue that has ended. The application of an expired queue expected its dead letters, if it has any. */
+export function reportLeftovers(
+  { discards, log }: LeaderContext,
+  { name, level, policy }: Queue,
+  messages: Leftovers,
+  { hasExpired = false }: { readonly hasExpired?: boolean } = {},
+): void {
+  if (messages === 0 || level !== undefined) return;
+  const outcome = hasExpired && policy?.deadLetter !== undefined ? "dead_letter_queue_expired" : "dropped";
+  discards?.record({ kind: "queue", name, reason: "deleted", outcome, messages });
+  const fields = { queue: shownName(name), messages };
+  if (hasExpired) log.warn(fields, "a queue has expired, and its messages were dropped");
+  else log.debug(fields, "a temporary queue has ended, and its messages were dropped");
+}
