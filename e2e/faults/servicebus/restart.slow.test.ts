@@ -106,6 +106,22 @@ it("an abandoned message does not wait for its lock to end after two workers and
   ]);
 });
 
+it("a message that the only gateway has returned is ready after a second one has joined, and all have restarted", async () => {
+  const queues = [{ Name: "orders", Properties: { LockDuration: "PT5M" } }];
+  const dataDir = temporaryFolder("amqp-data");
+  const first = await startNamespace(queues, { dataDir });
+  const client = connect(connectionString(first.port));
+  await client.createSender("orders").sendMessages({ body: "abandoned" });
+  const receiver = client.createReceiver("orders");
+  await receiver.abandonMessage(await receiveOne(receiver));
+  await client.close();
+  const second = await startNamespace(queues, { env: { NATS_URL: first.natsUrl, AMQP_SHUTDOWN_TIMEOUT: "0" } });
+  await first.stop();
+  await second.stop();
+  const after = connect(connectionString((await startNamespace(queues, { dataDir })).port)).createReceiver("orders");
+  expect(await receiveOne(after)).toMatchObject({ body: "abandoned", deliveryCount: 1 });
+});
+
 it("brings no completed message back after a crash of nats-server, or has warned that this version does", async () => {
   const nats = await startNats();
   const queues = [{ Name: "orders", Properties: { RequiresSession: true } }];

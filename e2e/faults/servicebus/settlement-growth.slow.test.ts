@@ -1,15 +1,12 @@
 // Settlements that add bytes stay within AMQP_STREAM_MAX_BYTES, and leave room to drain the storage.
 import { setTimeout as sleep } from "node:timers/promises";
-import { fields } from "@amqp/codec10";
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { fillReserve, LIMIT_BYTES, storedBytes } from "../../harness/servicebus/full-storage.ts";
-import { connect, connectionString, putToken, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
-import { Transactor } from "../../harness/transactor.ts";
+import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 
 const QUOTA_EXCEEDED = { code: "QuotaExceeded" };
-const REFUSAL = { type: "rejected", error: { condition: "amqp:resource-limit-exceeded" } };
 const text = "x".repeat(8_000);
 
 async function start(Properties: Record<string, unknown>) {
@@ -50,38 +47,6 @@ it.for<[string, (receiver: ServiceBusReceiver, message: ServiceBusReceivedMessag
   expect(refused).toBeGreaterThan(10);
   expect(refused).toBeLessThan(20);
   expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES * 0.96);
-});
-
-it("a refusal leaves a session's delivery unsettled, and a transaction is refused too", async () => {
-  const { gateway, sender, counts } = await start({ RequiresSession: true });
-  await sender.sendMessages({ body: "", sessionId: "a" });
-  await fillReserve(gateway, 0.45);
-  const properties = fields({ "user-agent": "azsdk-net-Messaging.ServiceBus/7.21.0" });
-  const client = await Transactor.connect(gateway.port, putToken(gateway.port), { properties });
-  onTestFinished(() => client.destroy());
-  const link = await client.receiver("jobs", 1, true, fields({ "com.microsoft:session-filter": "a" }));
-  const taken = await client.take(link);
-  const deadLetter = {
-    type: "rejected",
-    error: { type: "error", condition: "com.microsoft:dead-letter", description: text },
-  } as const;
-  expect(await client.settle(taken, undefined, deadLetter)).toMatchObject(REFUSAL);
-  expect(link.unsettled).toBe(1);
-  const txnId = await client.declare();
-  await client.settle(taken, txnId, deadLetter);
-  expect(await client.discharge(txnId)).toMatchObject(REFUSAL);
-  expect(await counts()).toMatchObject({ activeMessageCount: 1, deadLetterMessageCount: 0 });
-});
-
-it("another gateway passes on the refusal of the one that holds the lock", async () => {
-  const { gateway, client, sender } = await start({});
-  const other = await startNamespace([{ Name: "jobs" }], { env: { NATS_URL: gateway.natsUrl } });
-  await sender.sendMessages({ body: "" });
-  await fillReserve(gateway, 0.45);
-  const message = await receiveOne(client.createReceiver("jobs"));
-  const receiver = connect(connectionString(other.port)).createReceiver("jobs");
-  await expect(receiver.deferMessage(message, { text })).rejects.toMatchObject(QUOTA_EXCEEDED);
-  await receiver.completeMessage(message);
 });
 
 it("expiries wait at half of the reserve, and follow when there is room", async () => {

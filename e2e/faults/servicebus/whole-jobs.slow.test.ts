@@ -6,6 +6,8 @@ import { type CreateQueueOptions, ServiceBusAdministrationClient } from "@azure/
 import amqplib, { type ConsumeMessage, type SocketOptions } from "amqplib";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/booted.ts";
+import { NatsTap } from "../../harness/nats-tap.ts";
+import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
@@ -44,9 +46,9 @@ async function queueWith(bodies: readonly string[], options: CreateQueueOptions 
   return name;
 }
 
-async function dotNet({ port }: BootedGateway) {
+async function dotNet({ port }: BootedGateway, tokenSeconds?: number) {
   const properties = fields({ "user-agent": "azsdk-net-Messaging.ServiceBus/7.21.0" });
-  const client = await Transactor.connect(port, putToken(port), { properties });
+  const client = await Transactor.connect(port, putToken(port, undefined, tokenSeconds), { properties });
   onTestFinished(() => client.destroy());
   return client;
 }
@@ -174,7 +176,7 @@ it.for(["expired", "moved"])("a lock that has %s is no job", async (end) => {
   await receiver.completeMessage(current);
 });
 
-it("the connections of one address close together, and their idle session passes on meanwhile", async () => {
+it("the connections of one address close together, and an SDK's idle connection leaves at once", async () => {
   const queue = await queueWith([], { requiresSession: true });
   const gateway = await startStopping();
   const open = async (localAddress: string) => {
@@ -195,9 +197,104 @@ it("the connections of one address close together, and their idle session passes
   const { stopped } = await expectWaiting(gateway);
   await Promise.all([foreign.closed, acceptWhenFree(queue)]);
   await idle.channel.checkQueue(idle.queue);
-  expect(link.detached).toBe(false);
+  await expect.poll(() => link.detached).toBe(true);
   busy.channel.ackAll();
   await Promise.all([stopped, idle.closed]);
+});
+
+it("an idle receive-and-delete link holds up no other connection of its address", async () => {
+  const [deleted, queue] = [await queueWith(["job"]), await queueWith([])];
+  const gateway = await startStopping();
+  const deleting = clientOf(gateway).createReceiver(deleted, { receiveMode: "receiveAndDelete" });
+  await receiveOne(deleting);
+  const client = await dotNet(gateway);
+  const link = await client.receiver(queue, 1, true);
+  const { stopped } = await expectWaiting(gateway);
+  await expect.poll(() => link.detached).toBe(true);
+  await deleting.close();
+  await stopped;
+});
+
+it("an open transaction is a job, and an idle sender does not wait for it", async () => {
+  const queue = await queueWith([]);
+  const gateway = await startStopping();
+  const [client, idle] = [await dotNet(gateway), await dotNet(gateway)];
+  const [sender, idleSender] = [await client.sender(queue), await idle.sender(queue)];
+  const txnId = await client.declare();
+  await client.send(sender, "result", txnId);
+  const { stopped } = await expectWaiting(gateway);
+  await expect.poll(() => idleSender.detached).toBe(true);
+  expect(await client.discharge(txnId)).toMatchObject(ACCEPTED);
+  await stopped;
+});
+
+it("the last gateway keeps a sender open for the jobs of its address", async () => {
+  const gateway = await startNamespace([{ Name: "jobs" }], { env: { AMQP_SHUTDOWN_TIMEOUT: "900" } });
+  const [sender, receiver] = [clientOf(gateway).createSender("jobs"), clientOf(gateway).createReceiver("jobs")];
+  await sender.sendMessages({ body: "job" });
+  const message = await receiveOne(receiver);
+  const { stopped } = await expectWaiting(gateway);
+  await sender.sendMessages({ body: "result" });
+  await receiver.completeMessage(message);
+  await stopped;
+});
+
+it("a restart of the only gateway keeps a client's lock, and returns the message of one that had left", async () => {
+  const queues = [{ Name: "jobs", Properties: { LockDuration: "PT5M" } }];
+  const options = { env: { AMQP_SHUTDOWN_TIMEOUT: "0" }, dataDir: temporaryFolder("amqp-data") };
+  const gateway = await startNamespace(queues, options);
+  const [working, leaving] = [clientOf(gateway), clientOf(gateway)];
+  await working.createSender("jobs").sendMessages([{ body: "running" }, { body: "left" }]);
+  const running = await receiveOne(working.createReceiver("jobs"));
+  await receiveOne(leaving.createReceiver("jobs"));
+  await leaving.close();
+  await gateway.stop();
+  const receiver = clientOf(await startNamespace(queues, options)).createReceiver("jobs");
+  expect(await receiveOne(receiver)).toMatchObject({ body: "left", deliveryCount: 0 });
+  await receiver.completeMessage(running);
+});
+
+it.for(["deleted", "disabled", "unauthorized"])(
+  "the end of a session's link also ends .NET's AMQP session: %s",
+  async (cause) => {
+    const queue = await queueWith([], { requiresSession: true, lockDuration: "PT5M" });
+    const admin = new ServiceBusAdministrationClient(connectionString(other.port));
+    const client = await dotNet(other, cause === "unauthorized" ? 4 : undefined);
+    const link = await client.receiver(queue, 1, true, fields({ [SESSION_FILTER]: "a" }));
+    if (cause === "deleted") await admin.deleteQueue(queue);
+    if (cause === "disabled") await admin.updateQueue({ ...(await admin.getQueue(queue)), status: "ReceiveDisabled" });
+    expect(await client.ended(link)).toHaveProperty("condition");
+    expect(link.session.ended).toBe(true);
+    if (cause === "unauthorized") await acceptWhenFree(queue);
+  },
+);
+
+it("a drain that fails while NATS is away leaves .NET its session", async () => {
+  const tap = await NatsTap.start(Number(new URL(other.natsUrl).port));
+  const gateway = await startNamespace([], { env: { NATS_URL: tap.url } });
+  onTestFinished(gateway.stop);
+  const address = await queueWith([], { requiresSession: true });
+  const connection = await connectTo(gateway.port, {
+    username: "RootManageSharedAccessKey",
+    properties: { "user-agent": "azsdk-net-Messaging.ServiceBus/7.21.0" },
+    password: "SAS_KEY_VALUE",
+  });
+  const source = { address, filter: { [SESSION_FILTER]: "a" } };
+  const { receiver, texts } = await openReceiver(connection, { source, snd_settle_mode: 1, credit_window: 0 });
+  tap.cut();
+  await until(() => gateway.lines.some(({ msg }) => msg.includes("(delivering): connection lost")));
+  receiver.add_credit(5);
+  receiver.drain_credit();
+  await Promise.race([once(receiver, "receiver_drained"), once(receiver, "receiver_error")]);
+  tap.release();
+  await clientOf(other)
+    .createSender(address)
+    .sendMessages({ body: Buffer.from("later"), sessionId: "a" });
+  expect(receiver.is_open()).toBe(true);
+  receiver.drain = false;
+  receiver.add_credit(1);
+  await expect.poll(() => texts.length).toBe(1);
+  receiver.close();
 });
 
 it("the releases that answer a stop's detach return the messages uncounted", async () => {

@@ -30,10 +30,11 @@ export function tokenFor(
   port: number,
   key = "SAS_KEY_VALUE",
   name = "RootManageSharedAccessKey",
+  seconds = 3_600,
 ): { readonly audience: string; readonly token: string } {
   const audience = `sb://127.0.0.1:${port}/`;
   const resource = encodeURIComponent(audience);
-  const expiry = Math.round(Date.now() / 1_000) + 3_600;
+  const expiry = Math.round(Date.now() / 1_000) + seconds;
   const signature = createHmac("sha256", key).update(`${resource}\n${expiry}`).digest("base64");
   const fields = `sr=${resource}&sig=${encodeURIComponent(signature)}&se=${expiry}&skn=${name}`;
   return { audience, token: `SharedAccessSignature ${fields}` };
@@ -41,9 +42,9 @@ export function tokenFor(
 
 /** Puts that token and waits for the answer, as Microsoft's SDKs do: until then the gateway may refuse links. */
 export const putToken =
-  (port: number, keyName?: string) =>
+  (port: number, keyName?: string, seconds?: number) =>
   async (client: Transactor): Promise<void> => {
-    const { audience, token } = tokenFor(port, undefined, keyName);
+    const { audience, token } = tokenFor(port, undefined, keyName, seconds);
     const answers = await client.receiver("$cbs", 1);
     await client.request("$cbs", {
       applicationProperties: [

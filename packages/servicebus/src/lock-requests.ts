@@ -25,7 +25,7 @@ export async function findOrRelay(
   // The locks of a session end with its link.
   if (queue === undefined || sessions !== undefined) return false;
   const held = queue.find(tokenOf(request));
-  if (held !== undefined) return held;
+  if (held !== undefined) return mayComplete(request) && (await dropIfVoided(store, held)) ? false : held;
   // A gateway that has missed the request during its reconnect may be back in time to prevent the adoption.
   for (let attempt = 0; attempt < 2; attempt++) {
     const isDone = await store.relay(request);
@@ -38,10 +38,23 @@ export async function findOrRelay(
 }
 
 /** Answers another gateway; false if this one does not hold the lock. */
-export async function settleHere(entities: Entities, request: LockRequest): Promise<boolean> {
+export async function settleHere(store: Store, entities: Entities, request: LockRequest): Promise<boolean> {
   const held = entities.find(request.path)?.queue?.find(tokenOf(request));
-  if (held !== undefined) held.hasMoved = true;
-  return held !== undefined && (await applyTo(held, request));
+  if (held === undefined) return false;
+  held.hasMoved = true;
+  if (mayComplete(request) && (await dropIfVoided(store, held))) return false;
+  return await applyTo(held, request);
+}
+
+function mayComplete({ action }: LockRequest): boolean {
+  return action === "complete" || action === "hand-over";
+}
+
+/** While this gateway was cut off from NATS, another one may have adopted the lock and refused its settlement. */
+async function dropIfVoided(store: Store, held: HeldMessage): Promise<boolean> {
+  const isVoid = (await store.voidedTokens.stateOf(held.token)) === "void";
+  if (isVoid) held.queue.settlement.handOver(held);
+  return isVoid;
 }
 
 /** Applies a request to a locked message. False if the lock was lost. */

@@ -30,6 +30,7 @@
 //   maintenance.ts    periodic background work
 //   message.ts        the stored and the delivered form of a message
 //   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
+//   nats/voided-tokens.ts the lock tokens whose settlement has failed, on `amqp-sb.$voided.<gateway>`
 //   nats/write-kinds.ts the storage that each kind of write may use
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
 //                     records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages; `used` the last use

@@ -1,4 +1,4 @@
-// A transaction that is not stored settles nothing, and its messages keep their locks.
+// A transaction that is not stored settles nothing, and the messages that it completes keep their locks.
 
 import { Code, JetStreamError } from "@amqp/jetstream";
 import { expect, it, vi } from "vitest";
@@ -38,6 +38,7 @@ it.for<[string, object, object, unknown]>([
   const settlements = [first, second].map((settlement) => ({
     delivery: { queue: { settlement, run: 0 }, run: 0 },
     state: { type: "accepted" as const },
+    answer: undefined,
   }));
   expect(await commit([], fake(settlements))).toEqual(outcome);
   expect([first.finish.mock.calls.length, first.resume.mock.calls.length]).toEqual(

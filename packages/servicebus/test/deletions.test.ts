@@ -134,7 +134,10 @@ it("the expiry spares locked messages, locked sessions, and scheduled and young 
     restarts: 0,
   };
   const queue = { options: { timeToLive: 1 }, mayBeHeld: async () => new Set([2]), expire: vi.fn() };
-  const node = { queue, sessions: { heldSubjects: async () => new Set(["sb.q.m.session.held"]) } };
+  const node = {
+    queue,
+    sessions: { mayBeHeld: async () => (message: { subject: string }) => message.subject.endsWith(".held") },
+  };
   await new Expiry(
     fake(store),
     fake({ findByToken: () => node, expiryVersion: 0 }),

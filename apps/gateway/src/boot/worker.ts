@@ -40,7 +40,7 @@ async function run(log: Logger): Promise<number> {
   });
   try {
     tuneHeap();
-    gateway = await bootWithHistory({ ...config, workers: 1 }, log, stopping.signal, {
+    gateway = await bootWithHistory({ ...config, workers: 1, siblings: config.workers - 1 }, log, stopping.signal, {
       inherited: history,
       changed: (next) => void say({ kind: "history", history: next }),
     });

@@ -3,6 +3,7 @@
 import type { Link } from "@amqp/engine10";
 import { errorOf } from "@amqp/engine10";
 import type { Right } from "../descriptions/authorization-rules.ts";
+import { revoke } from "../entities/links.ts";
 import { type Authorization, appliesTo, lacksRight } from "./sas.ts";
 
 interface GuardedLink {
@@ -125,7 +126,7 @@ export class Authorizations {
     }
     for (const { link, path, right } of this.#guarded) {
       const refused = link.detached ? undefined : this.check(path, right);
-      if (refused !== undefined) link.detach(errorOf("amqp:unauthorized-access", refused));
+      if (refused !== undefined) revoke(link, errorOf("amqp:unauthorized-access", refused));
     }
     this.#schedule();
   }

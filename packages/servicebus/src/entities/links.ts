@@ -4,9 +4,15 @@ import { type ErrorInput, errorOf, type Link } from "@amqp/engine10";
 import { afterSteps, toNatsTime } from "@amqp/jetstream/util";
 import type { Right } from "../descriptions/authorization-rules.ts";
 
-/** The handler of a link that has deliveries to answer before the gateway detaches it. */
+/** The handler of a link that has deliveries to answer before the gateway detaches it, or that ends the link in its own way. */
 export interface Revocable {
   revoke?(error: ErrorInput): void;
+}
+
+/** Ends a link with an error, through its handler. */
+export function revoke(link: Link, error: ErrorInput): void {
+  (link.context as Revocable | undefined)?.revoke?.(error);
+  link.detach(error);
 }
 
 export class EntityLinks {
@@ -55,8 +61,7 @@ export class EntityLinks {
   end(condition: string, text: string, right?: Right): void {
     for (const [link, own] of this.#links) {
       if (right !== undefined && own !== right) continue;
-      (link.context as Revocable | undefined)?.revoke?.(errorOf(condition, text));
-      link.detach(errorOf(condition, text));
+      revoke(link, errorOf(condition, text));
     }
     this.#prune();
   }

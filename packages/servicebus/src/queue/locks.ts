@@ -59,6 +59,11 @@ export function hasStamp(token: Buffer, stamp: number): boolean {
   return token.length === TOKEN_BYTES && token.readUInt16BE(STAMP_OFFSET) === stamp % STAMP_MODULUS;
 }
 
+/** The bytes that tell a token from the others of its message. */
+export function randomPartOf(token: Uint8Array): number {
+  return [0, 1, 4, 6].reduce((number, at) => number * 256 + (token[at] ?? 0), 0);
+}
+
 export function sequenceOf(token: Uint8Array): number {
   let number = 0;
   for (let at = SEQUENCE_OFFSET; at < TOKEN_BYTES; at++) number = number * 256 + (token[at] ?? 0);

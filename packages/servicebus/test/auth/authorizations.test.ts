@@ -18,7 +18,7 @@ describe("the rights of tokens", () => {
   function link(): Link & { readonly reasons: string[] } {
     const reasons: string[] = [];
     const detach = (...[error]: Parameters<Link["detach"]>): void => void reasons.push(error?.description ?? "");
-    return fake<Link & { readonly reasons: string[] }>({ detached: false, detach, reasons });
+    return fake<Link & { readonly reasons: string[] }>({ detached: false, context: undefined, detach, reasons });
   }
 
   const grant = (scope: string, rights: readonly ("Listen" | "Send" | "Manage")[], seconds: number): void =>

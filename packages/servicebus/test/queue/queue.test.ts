@@ -214,7 +214,7 @@ it("sends nothing in receive-and-delete mode if the lock ends before the deletio
   const [gateway] = gateways;
   await gateway.send("kept");
   const calls = { send: vi.fn(), detach: vi.fn(), reserve: vi.fn(), cancelReservation: vi.fn() };
-  const link = { presettled: true, session: {}, credit: 1, ...calls };
+  const link = { presettled: true, detached: false, session: {}, credit: 1, ...calls };
   const connection = { ready: () => new Promise(() => undefined), remote: "client", traffic: {}, recordError: vi.fn() };
   const consumer = new Consumer(fake(link), gateway.queue, fake({}), fake(connection), new LockJobs());
   const pulled = await gateway.pull();
