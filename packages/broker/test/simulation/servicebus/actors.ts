@@ -8,6 +8,7 @@ import {
   Message,
   type Outcome,
   typed,
+  type Value,
 } from "../../../../codec10/src/index.ts";
 import type { IncomingDelivery } from "../../../../engine10/src/index.ts";
 import { LOCKED_UNTIL, SESSION_FILTER } from "../../../../servicebus/src/links/properties.ts";
@@ -44,6 +45,9 @@ export interface World {
   /** Afterwards nothing is sent, and the workers complete each message at once. */
   haveFaultsEnded: boolean;
   lastNumber: number;
+  readonly applications: readonly string[];
+  /** The number of expired messages whose dead letters do not fit. */
+  keptMessages: number;
   /** The storage is nearly full, and most jobs fail with a long text. */
   readonly isFull: boolean;
 }
@@ -110,7 +114,8 @@ export class Producer extends Actor {
       delayMs = 0,
       bytes = 0,
       session,
-    }: { entities?: readonly string[]; delayMs?: number; bytes?: number; session?: string } = {},
+      ttl,
+    }: { entities?: readonly string[]; delayMs?: number; bytes?: number; session?: string; ttl?: number } = {},
   ) {
     const id = `<${++this.world.lastNumber}>`;
     const entries = entities.map((entity) =>
@@ -119,6 +124,7 @@ export class Producer extends Actor {
     const schedule = fields({ "x-opt-scheduled-enqueue-time": typed("timestamp", BigInt(Date.now() + delayMs)) });
     const message = {
       properties: { messageId: id, groupId: session },
+      ...(ttl !== undefined && { header: { ttl } }),
       ...(delayMs > 0 && { messageAnnotations: schedule }),
       body: Buffer.alloc(bytes),
     };
@@ -175,11 +181,14 @@ export class Worker extends Actor {
       toVirtual(lookup(messageAnnotations, "x-opt-locked-until")),
     );
     const entry = world.ledger.received(this.#entity, id, lock);
+    let lastUser = this.client;
+    lock.isLeft = () => lastUser?.isOpen !== true;
     const tokens = { "lock-tokens": arrayOf("uuid", [uuidOf(token)]) };
     const renew = async () => {
       if (random.chance(0.3)) this.client?.close();
       const failure = await this.attempt(async (client) => {
         const answer = await client.manage(this.#entity, "renew-lock", tokens);
+        lastUser = client;
         world.ledger.renewed(lock, toVirtual(elements(plain(lookup(answer, "expirations")))[0]));
       });
       if (failure === LOCK_LOST) world.ledger.lost(lock);
@@ -209,12 +218,23 @@ export class Worker extends Actor {
             }),
       );
     const text =
-      world.isFull && status !== "completed"
+      world.isFull && status !== "completed" && random.chance(0.8)
         ? "x".repeat(random.integer(MAX_DETAIL_CHARS / 2, MAX_DETAIL_CHARS))
         : undefined;
-    // As the processors of the SDKs do.
-    if ((await settle(status, text)) === QUOTA_EXCEEDED && (await settle("abandoned")) === QUOTA_EXCEEDED)
-      violate(`full storage refuses no plain abandon: ${lock.name}`);
+    if ((await settle(status, text)) !== QUOTA_EXCEEDED) return;
+    if (status === "abandoned" && text === undefined) violate(`full storage refuses no plain abandon: ${lock.name}`);
+    await this.#ignoreRefusal(lock, tokens);
+  }
+
+  /** Completes a message after its refusal, as Wolverine does: at once, or later through any gateway. */
+  async #ignoreRefusal(lock: Lock, tokens: Record<string, Value>) {
+    if (random.chance(0.5)) {
+      this.client?.close();
+      await sleep(random.next() * random.pick([100, 6_000]));
+    }
+    const completion = { ...tokens, "disposition-status": "completed" };
+    const failure = await this.attempt((client) => client.manage(this.#entity, "update-disposition", completion));
+    if (failure === undefined) violate(`a refusal ends its lock: ${this.name} has completed ${lock.name}`);
   }
 
   /** Completes the message and sends its result in one transaction. */
@@ -241,14 +261,38 @@ export class Worker extends Actor {
     for (;;) {
       const failure = await this.attempt(settle);
       if (failure === undefined && status === "completed") entry.completion = "confirmed";
-      // The lock lasts.
-      if (failure === QUOTA_EXCEEDED) return failure;
       if (failure === LOCK_LOST) this.world.ledger.lost(lock);
       else if (failure !== undefined && status === "completed") entry.mayCompleteLate = true;
       // The attempt may have taken effect.
       lock.isPromised = false;
-      if (failure === undefined || failure === LOCK_LOST || time.now > lock.until) return failure;
+      if ([undefined, LOCK_LOST, QUOTA_EXCEEDED].includes(failure) || time.now > lock.until) return failure;
       await sleep(RETRY_DELAY_MS);
+    }
+  }
+}
+
+/** Abandons with properties and only logs a refusal, as MassTransit does. It renews its credit only for settled deliveries. */
+export class PrefetchingWorker extends Actor {
+  async work(entity: string) {
+    for (;;)
+      if ((await this.attempt((client) => this.#serve(client, entity))) !== undefined) await sleep(RETRY_DELAY_MS);
+  }
+
+  async #serve(client: Client, entity: string) {
+    const { world } = this;
+    const link = await client.receiver(entity);
+    client.prefetch(link, PREFETCH);
+    for (;;) {
+      const delivery = await client.receive(link, Number.POSITIVE_INFINITY, { credit: 0 });
+      const id = `${new Message(delivery.message).properties?.messageId}`;
+      // A prefetched message has no promise of its lock.
+      const entry = world.ledger.received(entity, id, { name: id, holder: this.name, until: 0, isPromised: false });
+      await sleep(random.next() * 500);
+      const completes = world.haveFaultsEnded;
+      if (completes) entry.completion ??= "unknown";
+      const outcome = completes ? OUTCOMES.completed : withDetail("abandoned", "x".repeat(MAX_DETAIL_CHARS));
+      await this.attempt(() => client.settle(delivery, outcome));
+      if (link.attached) link.grant(Math.max(0, PREFETCH - link.unsettled - link.credit));
     }
   }
 }

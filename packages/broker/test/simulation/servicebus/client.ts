@@ -166,8 +166,8 @@ export class Client {
     return buffer;
   }
 
-  async receive(link: Receiver, timeoutMs?: number): Promise<IncomingDelivery> {
-    link.grant(1);
+  async receive(link: Receiver, timeoutMs?: number, { credit = 1 } = {}): Promise<IncomingDelivery> {
+    link.grant(credit);
     const buffer = this.#prefetched.get(link);
     if (link.attached && buffer?.[0] !== undefined) return buffer.shift() as IncomingDelivery;
     return await this.#until(

@@ -17,6 +17,8 @@ export interface Lock {
   isPromised: boolean;
   /** Whether it may have passed to another client, before its holder could learn of that. */
   mayPass?: () => boolean;
+  /** Whether the connection that has used it last has ended. */
+  isLeft?: () => boolean;
 }
 
 /** A message in one queue or subscription. */
@@ -91,15 +93,20 @@ export class Ledger {
     if (isValid(lock)) violate(`a lock lasts as promised: ${lock.holder} has lost ${lock.name}`);
   }
 
-  /** The last gateway returns its locked messages when it stops. */
-  lastGatewayStopped() {
-    for (const lock of this.#locks) if (this.#entries.has(lock.name)) lock.isPromised = false;
+  /** The last gateway returns the messages of the connections that had ended before its stop. */
+  lastGatewayStops() {
+    for (const lock of this.#locks) if (lock.isLeft?.()) lock.isPromised = false;
   }
 
   /** The locks of messages end with a single NATS server, including those that are still on their way to clients. */
   natsRestarted(lockMs: number) {
-    this.lastGatewayStopped();
+    for (const lock of this.#locks) if (this.#entries.has(lock.name)) lock.isPromised = false;
     this.#voidedUntil = time.now + lockMs + TOLERANCE_MS;
+  }
+
+  /** Whether an accepted message of the entity has not been completed. */
+  hasUnreceived(entity: string): boolean {
+    return [...this.#entries.values()].some((each) => each.entity === entity && each.isAccepted && !each.completion);
   }
 
   /** A receive-and-delete client has got the message. */

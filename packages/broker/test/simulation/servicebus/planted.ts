@@ -19,5 +19,16 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
   "address-ignored": [
     ["server/job-wait.ts", "this.#applications.get(address) ?? this.#add(address)", "this.#add(jobs)"],
   ],
-  "stop-unlocks": [["src/entity-stream.ts", "if (this.store.isAlone) return;", "return;"]],
+  "stop-unlocks": [
+    ["src/entity-stream.ts", "async #leaveLocks(): Promise<void> {", "async #leaveLocks(): Promise<void> { return;"],
+  ],
+  "last-stop-unlocks": [["queue/settlement.ts", "!isLeft || !this.#store.isAlone", "!this.#store.isAlone"]],
+  "refusal-locked": [["queue/settlement.ts", "await this.#endRefused(held, outcome);", "this.resume(held);"]],
+  "token-unvoided": [["queue/settlement.ts", "await this.#store.voidedTokens.add(token, { hasLease })", "true"]],
+  "token-unshared": [["nats/voided-tokens.ts", "return this.#write();", "return Promise.resolve(true);"]],
+  "refusal-unsettled": [
+    ["links/outcomes.ts", " && this.#session !== undefined) {", ") {"],
+    ["links/outcomes.ts", 'delivery.settle({ type: "rejected", error }), SESSION', "undefined, SESSION"],
+  ],
+  "retries-unpaced": [["queue/settlement.ts", "kept.nextDelayMs(cause)", "10_000"]],
 };

@@ -2,13 +2,17 @@
 import { ACK_WAIT_MARGIN_MS } from "../../../../servicebus/src/queue/settlement.ts";
 import { note, record, violate } from "../site.ts";
 import { random, sleep, time } from "../time.ts";
-import { DeletingWorker, Producer, SessionWorker, Worker, type World } from "./actors.ts";
+import { DeletingWorker, PrefetchingWorker, Producer, SessionWorker, Worker, type World } from "./actors.ts";
 import { Ledger } from "./ledger.ts";
 import { type BusGateway, BusSite, STORAGE_LIMIT_BYTES } from "./site.ts";
 
 const FAULTS_FOR_MS = 25_000;
 /** Longer than the shortest AutoDeleteOnIdle and the interval of its check. */
 const LONG_OUTAGE_MS = 400_000;
+const SHORTEST_LOCK_MS = 5_000;
+const DISTANT_NATS_MS = 50;
+/** The law of progress: an operation is answered before a background of B messages has passed this many times B more. */
+const PROGRESS_ROUNDS = 3;
 const SUBSCRIPTIONS = ["a", "b", "c", "d", "e"];
 
 /** The choices of a run that a scenario can fix. */
@@ -31,9 +35,9 @@ async function replace(world: World, end: () => unknown, ms: number) {
 }
 
 async function stop({ site, ledger }: World, gateway: BusGateway) {
-  const isLast = site.running.length === 1;
-  await site.stop(gateway);
-  if (isLast) ledger.lastGatewayStopped();
+  const stopping = site.stop(gateway);
+  if (site.running.length === 0) ledger.lastGatewayStops();
+  await stopping;
 }
 
 function cut(gateways: readonly BusGateway[], ms: number) {
@@ -84,6 +88,30 @@ async function produce(world: World, send: (producer: Producer) => Promise<unkno
   }
 }
 
+/** Fills the storage so far that it takes no record of a settlement. The ballast leaves when the faults and `isNeeded` have ended. */
+async function exhaustReserve(world: World, isNeeded = () => false) {
+  const { nats } = world.site;
+  const data = Buffer.alloc(Math.floor(STORAGE_LIMIT_BYTES * 0.98) - nats.stream.bytes);
+  nats.stream.publish({ subject: "amqp-sb.$ballast", head: "", data });
+  // A gateway keeps to the limit only for the bytes that it knows of, and these came from another NATS client.
+  for (const { core, serviceBus } of world.site.running)
+    for (const { store } of serviceBus.streams) void core.run(() => store.admission.readRoom());
+  while (!world.haveFaultsEnded || isNeeded()) await sleep(100);
+  nats.stream.purge("amqp-sb.$ballast");
+}
+
+/** Waits until the live messages behind the kept ones are received, and checks the law of progress meanwhile. */
+async function awaitProgress({ site, ledger }: World, keptMessages: number) {
+  const countDeliveries = () => site.nats.deliveriesOf("stale");
+  const before = countDeliveries();
+  while (ledger.hasUnreceived("stale") && record.violations.length === 0) {
+    const passed = countDeliveries() - before;
+    if (passed > PROGRESS_ROUNDS * keptMessages)
+      violate(`a receiver waits only for accepted work: ${keptMessages} kept messages have passed ${passed} times`);
+    await sleep(1_000);
+  }
+}
+
 /** Each starts an application, and resolves to the entities that get their workers only after the faults. */
 const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>> = {
   async jobs(world) {
@@ -104,8 +132,37 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
   /** Fills the storage until the faults have ended. */
   async ballast(world) {
     for (const bytes of [1_000_000, 70_000]) await new Producer(world).send("ballast", { bytes });
-    for (let count = 0; count < 2; count++) void produce(world, (producer) => producer.send("jobs"));
+    if (world.applications.includes("jobs"))
+      for (let count = 0; count < 2; count++) void produce(world, (producer) => producer.send("jobs"));
     return ["ballast"];
+  },
+  /** Leaves no room for the record that would void a lock token. */
+  async exhaustion(world) {
+    const producer = new Producer(world);
+    for (let count = 0; count < 12; count++) await producer.send("jobs");
+    void exhaustReserve(world);
+    await sleep(100);
+    for (let count = random.integer(2, 5); count > 0; count--) void new Worker(world, "jobs").work();
+    return [];
+  },
+  /** The only receiver of a queue fails in full storage. */
+  async prefetch(world) {
+    const producer = new Producer(world);
+    for (let count = 0; count < 12; count++) await producer.send("orders");
+    void new PrefetchingWorker(world).work("orders");
+    return [];
+  },
+  /** Live messages wait behind more expired ones than a receiver can pass in one ack wait, while the storage is full. */
+  async backlog(world) {
+    const producer = new Producer(world);
+    world.keptMessages = random.integer(220, 260);
+    for (let count = 0; count < world.keptMessages; count++) await producer.send("stale", { entities: [], ttl: 5_000 });
+    for (let count = 0; count < 3; count++) await producer.send("stale");
+    void exhaustReserve(world, () => world.ledger.hasUnreceived("stale"));
+    await sleep(5_000);
+    world.site.latencyMs = DISTANT_NATS_MS;
+    void new Worker(world, "stale").work();
+    return [];
   },
   /** Fills the storage with schedules for a topic whose subscribers are down. */
   async schedules(world) {
@@ -118,18 +175,22 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
   },
 };
 
+const USUAL_APPLICATIONS = [
+  ["jobs"],
+  ["jobs"],
+  ["jobs", "deletions"],
+  ["jobs", "ballast"],
+  ["exhaustion"],
+  ["prefetch", "ballast"],
+  ["sessions"],
+  ["jobs", "sessions"],
+  ["jobs", "schedules"],
+];
+
 function drawPlan(): Plan {
   return {
     lockMs: random.pick([10_000, 20_000, 20_000, 60_000]),
-    applications: random.pick([
-      ["jobs"],
-      ["jobs"],
-      ["jobs", "deletions"],
-      ["jobs", "ballast"],
-      ["sessions"],
-      ["jobs", "sessions"],
-      ["jobs", "schedules"],
-    ]),
+    applications: random.chance(0.02) ? ["backlog"] : random.pick(USUAL_APPLICATIONS),
     maxDeliveryCount: random.pick([1, 3, 100]),
     gateways: random.pick([1, 2, 2, 2, 3]),
     // A few kinds meet each other more often than all would.
@@ -156,19 +217,26 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
       { Name: "carts", Properties: { LockDuration, RequiresSession: true, MaxDeliveryCount: 100 } },
       { Name: "ticks", Properties: { LockDuration } },
       { Name: "ballast", Properties: { LockDuration } },
+      { Name: "orders", Properties: { LockDuration, MaxDeliveryCount: 100 } },
+      {
+        Name: "stale",
+        Properties: { LockDuration: `PT${SHORTEST_LOCK_MS / 1_000}S`, DeadLetteringOnMessageExpiration: true },
+      },
       { Name: "results" },
     ],
     Topics: names.includes("schedules")
       ? [{ Name: "events", Subscriptions: SUBSCRIPTIONS.map((Name) => ({ Name, Properties: { LockDuration } })) }]
       : [],
   });
-  const world = {
+  const world: World = {
     site,
     ledger: new Ledger(site.nats.stream),
     lockMs,
     haveFaultsEnded: false,
     lastNumber: 0,
-    isFull: names.includes("ballast"),
+    applications: names,
+    keptMessages: 0,
+    isFull: ["ballast", "exhaustion", "backlog"].some((name) => names.includes(name)),
   };
   note(`${names} ${JSON.stringify(jobs)}`);
   for (let count = plan.gateways; count > 0; count--) await site.start();
@@ -180,11 +248,8 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
   await sleep(random.pick([0, 10_000]));
   world.haveFaultsEnded = true;
   for (const entity of unattended.flat()) void new Worker(world, entity).work();
-  // A message whose dead letter did not fit returns after its ack wait.
-  const [receiversWait, unseenLocksEnd] = [
-    time.now,
-    (world.isFull ? time.now + 1_000 : faultsEnd) + lockMs + ACK_WAIT_MARGIN_MS + 1_000,
-  ];
+  await awaitProgress(world, world.keptMessages);
+  const [receiversWait, unseenLocksEnd] = [time.now, faultsEnd + lockMs + ACK_WAIT_MARGIN_MS + 1_000];
   do await sleep(1_000);
   while (world.ledger.checkRemaining(receiversWait, unseenLocksEnd) && record.violations.length === 0);
   if (site.nats.peakBytes > STORAGE_LIMIT_BYTES)

@@ -4,6 +4,7 @@ import { adoptBesideOutdatedHolder } from "./outdated-holder.ts";
 import { randomRun } from "./run.ts";
 
 const JOBS = { applications: ["jobs"], gateways: 2, lockMs: 20_000, hasLongOutage: false };
+const EXHAUSTED = { ...JOBS, applications: ["exhaustion"], faultMs: [50], expires: false };
 
 export const SCENARIOS: Record<string, () => Promise<void>> = {
   ...CLOCK_RULES,
@@ -22,6 +23,16 @@ export const SCENARIOS: Record<string, () => Promise<void>> = {
     randomRun({ ...JOBS, applications: ["deletions"], faults: ["stop"] }),
   "address-ignored: a stop keeps an application's connections open": () => randomRun({ ...JOBS, faults: ["stop"] }),
   "stop-unlocks: a lock outlasts a stop": () => randomRun({ ...JOBS, faults: ["stop"] }),
+  "last-stop-unlocks: a lock outlasts the stop of the only gateway": () =>
+    randomRun({ ...JOBS, gateways: 1, faults: ["stop"] }),
+  "refusal-locked: a completion after a refusal deletes nothing": () => randomRun({ ...EXHAUSTED, faults: ["pause"] }),
+  "token-unvoided: no gateway adopts a refused lock": () => randomRun({ ...EXHAUSTED, faults: ["pause"] }),
+  "token-unshared: a refused lock stays void after a stop or crash": () =>
+    randomRun({ ...EXHAUSTED, gateways: 1, faults: ["stop", "crash"] }),
+  "refusal-unsettled: refusals do not stop a prefetching receiver": () =>
+    randomRun({ ...JOBS, applications: ["prefetch", "ballast"], faults: ["pause"], faultMs: [50] }),
+  "retries-unpaced: kept messages do not starve live ones": () =>
+    randomRun({ ...JOBS, applications: ["backlog"], faults: ["pause"], faultMs: [50] }),
   "a lock moves to a gateway that still has an earlier one": () => adoptBesideOutdatedHolder("outdated"),
   "a lock moves although another gateway still has an earlier one": () => adoptBesideOutdatedHolder("third"),
 };

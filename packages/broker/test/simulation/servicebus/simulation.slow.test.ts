@@ -13,6 +13,12 @@ const LAWS: Record<string, string> = {
   "deleted-unawaited": "a stop waits for the whole job",
   "address-ignored": "a stop waits for the whole job",
   "stop-unlocks": "a lock ",
+  "last-stop-unlocks": "a lock ",
+  "refusal-locked": "a refusal ends its lock",
+  "token-unvoided": "a refusal ends its lock",
+  "token-unshared": "a refusal ends its lock",
+  "refusal-unsettled": "a waiting receiver gets every message",
+  "retries-unpaced": "a receiver waits only for accepted work",
 };
 
 it("Service Bus keeps every law with 20 seeds", TIMEOUT, async () => {
@@ -29,7 +35,8 @@ it.for([
   ["300174", "a token from before the last gateway's stop does not take the next holder's lock after a crash"],
   ["500091", "a stop waits for a deferred message that is being received"],
   ["700920", "a stop waits for a job that begins while it waits for other clients"],
-  ["803523", "a lock whose dead letter was refused outlasts its gateway's stop"],
+  ["1000708", "a failed adoption does not hide the record that the next holder has written"],
+  ["180", "a refusal is not answered before the other gateways can know that its token is void"],
 ])("seed %s: %s", TIMEOUT, async ([seed = ""]) => {
   expect(await simulate(seed, "1", "--servicebus")).toBe("0 of 1 runs failed\n");
 });

@@ -43,6 +43,8 @@ export interface BusGateway {
 
 export class BusSite {
   readonly nats = new ModelServer(STREAM);
+  /** The least time that a message from NATS takes. */
+  latencyMs = 0;
   readonly #site = new Site({ profile: "hip" });
   readonly #started: BusGateway[] = [];
   readonly #entities: string;
@@ -137,7 +139,10 @@ export class BusSite {
     const client = new ModelClient(this.nats, {
       isUp: () => link.isUp,
       up: (task) => way.up(task),
-      down: (task) => way.down(task),
+      down: (task) => {
+        way.holdBack(this.latencyMs);
+        way.down(task);
+      },
     });
     link.onLoss.add(() => client.disconnected());
     link.onReturn.add(() => client.reconnected());

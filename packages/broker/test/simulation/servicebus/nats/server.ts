@@ -57,6 +57,10 @@ export class ModelServer implements Router {
     }
   }
 
+  deliveriesOf(consumer: string): number {
+    return this.#consumers.get(consumer)?.info.delivered.consumer_seq ?? 0;
+  }
+
   subscribersOf(subject: string): Set<Subscriber> {
     const subscribers = this.#subscribers.get(subject) ?? new Set();
     this.#subscribers.set(subject, subscribers);
