@@ -1,5 +1,6 @@
 // The lists in which gateways store the lock tokens of refused settlements.
 
+import type { MessageQuery } from "@amqp/jetstream/internal";
 import { Lifetime } from "@amqp/util";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { fake } from "../../../e2e/harness/fake.ts";
@@ -24,8 +25,10 @@ function start() {
       for (const { subject, payload } of messages) stream.lists.set(subject, { sequence: ++stream.writes, payload });
       return stream.writes;
     },
-    get: async ({ seq = 0 }) =>
-      [...stream.lists.values()].sort((a, b) => a.sequence - b.sequence).find(({ sequence }) => sequence >= seq),
+    get: async (query: MessageQuery) =>
+      [...stream.lists.values()]
+        .sort((a, b) => a.sequence - b.sequence)
+        .find(({ sequence }) => "seq" in query && sequence >= query.seq),
   };
   return { stream, here: new VoidedTokens(fake(store)), other: new VoidedTokens(fake(store)) };
 }
