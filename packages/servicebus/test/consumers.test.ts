@@ -49,7 +49,12 @@ function stage(change: object) {
     },
     name: "",
   };
-  const connection = { wire: { subscribe: () => ({ unsubscribe: vi.fn() }) }, follow: () => vi.fn(), maxPayload: 1e6 };
+  const connection = {
+    wire: { subscribe: () => ({ unsubscribe: vi.fn() }) },
+    follow: () => vi.fn(),
+    maxPayload: 1e6,
+    client: { options: undefined },
+  };
   const consumers = new EntityConsumers(fake({ stream, connection, log: { error: vi.fn() }, storeDir: undefined }));
   onTestFinished(() => consumers.close());
   return { consumers, deleted };
