@@ -327,6 +327,20 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     deepStrictEqual((await client.get("work"))?.seen.redelivered, true);
   },
 
+  "a queue that is declared after a kill of NATS and a gateway flags nothing, and keeps its length limit": async () => {
+    const { site, follower, connect, publish, remaining } = await prepare();
+    follower.kill();
+    await site.nats.restart(50, /* isKilled */ true);
+    await sleep(8_000);
+    const client = connect();
+    await client.delete("work");
+    await client.declare("work", { type: "quorum" });
+    await client.bind("work", "key");
+    for (let count = 0; count < 3; count++) await publish(client);
+    await client.setPolicy("work", { "max-length": 2 });
+    deepStrictEqual(await remaining(), "1 2");
+  },
+
   "restart-unreported: a leader that started after a kill of NATS and a gateway flags what was delivered": async () => {
     const { site, leader, follower, client, handle, remaining } = await prepare({}, { profile: "hip" });
     await handle("-");
