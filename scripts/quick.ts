@@ -46,10 +46,10 @@ export function selectFiles({ files, costs, changed, filters, sample }: Candidat
   return selected;
 }
 
-/** Looks the changed files up in the table "Slow tests for a change" in the text of CONTRIBUTING.md. */
-export function filtersFor(changed: readonly string[], contributing: string): string[] {
-  const section = contributing.split(/^#+ /m).find((each) => each.startsWith("Slow tests for a change"));
-  if (section === undefined) throw new Error('CONTRIBUTING.md lacks the section "Slow tests for a change"');
+/** Looks the changed files up in the table "Slow tests for a change" in the text of docs/contributors/testing.md. */
+export function filtersFor(changed: readonly string[], page: string): string[] {
+  const section = page.split(/^#+ /m).find((each) => each.startsWith("Slow tests for a change"));
+  if (section === undefined) throw new Error('testing.md lacks the section "Slow tests for a change"');
   const paths = changed.map((file) => file.replace(/^(?:packages|apps)\/([^/]+)\/(?:src\/)?/, "$1/"));
   const isChanged = (folder: string): boolean => paths.some((path) => path.startsWith(`${folder}/`));
   return [...section.matchAll(/^\| `(.+)` +\| `(.+)` +\|$/gm)].flatMap(([, folders = "", filters = ""]) =>

@@ -133,7 +133,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: "24"
-      # npm exchanges the job's identity for a short-lived token: see CONTRIBUTING.md.
+      # npm exchanges the job's identity for a short-lived token: see docs/contributors/releasing.md.
       - run: npm install --global npm@12
       - run: npm run release -- --publish
         env:

@@ -91,8 +91,8 @@ describe("the quick selection", () => {
     ["apps/console/src/page.tsx", "operations/management"],
     ["deploy/docker/build.sh", "operations/deployment"],
     ["README.md", undefined],
-  ])("finds the filters for %s in CONTRIBUTING.md", (file, first) => {
-    expect(filtersFor([file], readFileSync(new URL("CONTRIBUTING.md", root), "utf8"))[0]).toBe(first);
+  ])("finds the filters for %s in testing.md", (file, first) => {
+    expect(filtersFor([file], readFileSync(new URL("docs/contributors/testing.md", root), "utf8"))[0]).toBe(first);
   });
 });
 
