@@ -109,7 +109,7 @@ async function withFurtherQueue(channel: ConfirmChannel, names: Names) {
   await bound("topic", "us.*")(channel, { ...names, q: names.y });
 }
 
-const manual = readFileSync(new URL("../../../docs/users/nats.md", import.meta.url), "utf8").split("\n");
+const manual = readFileSync(new URL("../../../docs/reference/nats-routes.md", import.meta.url), "utf8").split("\n");
 
 export function testTable(profile: Profile, open: () => Promise<Site>): void {
   let site: Site;

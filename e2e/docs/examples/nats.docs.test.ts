@@ -1,4 +1,5 @@
-// The commands, programs and recipes of docs/users/nats.md work as pasted. Its `nats` commands run if NATS_CLI_BIN names that program.
+// The commands, programs and recipes of the pages on NATS applications work as pasted.
+// Their `nats` commands run if NATS_CLI_BIN names that program.
 import { execFile, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -15,8 +16,10 @@ const { NATS_CLI_BIN } = process.env;
 /** The programs run in e2e, where their packages are installed. */
 const cwd = fileURLToPath(new URL("../..", import.meta.url));
 
+const PAGES = ["docs/users/nats.md", "docs/reference/nats-routes.md"];
+
 function block(text: string): string {
-  const found = blocks.find(({ document, code }) => document === "docs/users/nats.md" && code.includes(text));
+  const found = blocks.find(({ document, code }) => PAGES.includes(document) && code.includes(text));
   if (found === undefined) throw new Error(`no block of the page contains ${text}`);
   return found.code;
 }
@@ -95,11 +98,13 @@ describe.each(sample([1, 3], 1))("on %i NATS servers", (servers) => {
 
   it("a publish reaches a plain binding, and through an inlet every binding", async () => {
     await runShell("amqp.orders.eu.paid");
-    await runProgram("client.publish(");
+    await runProgram('client.publish("amqp.orders.');
     await expectIn("europe", NATS_CLI_BIN === undefined ? ["order 1"] : ["order 1", "order 1"]);
     expect(await runShell("inlet set")).toContain("amqp.orders-in.KEY");
-    if (NATS_CLI_BIN === undefined) await site.nats.stream.publish("amqp.orders-in.eu.paid", "order 2");
-    for (const queue of ["europe", "paid"]) await expectIn(queue, ["order 2"]);
+    // The id makes the second publish a duplicate.
+    for (let repeat = 0; repeat < 2; repeat++) await runProgram("msgID");
+    const expected = NATS_CLI_BIN === undefined ? ["order 2"] : ["order 2", "order 2"];
+    for (const queue of ["europe", "paid"]) await expectIn(queue, expected);
   });
 
   it("a stream feeds an exchange with its new messages, also after another gateway has started", async () => {
@@ -125,7 +130,7 @@ describe.each(sample([1, 3], 1))("on %i NATS servers", (servers) => {
   });
 
   it("a stream gets every message of an exchange, and frees the outlet", async () => {
-    expect(await runShell("--for-stream")).toContain('"deliver_subject":"amqp-outlet.amqp.archive"');
+    expect(await runShell("outlet set archive")).toContain('"deliver_subject":"amqp-outlet.amqp.archive"');
     const [early, late] = [numbered("early", 200), numbered("late", 200)];
     await publish("us.paid", early);
     await runProgram('"ARCHIVE"');
@@ -135,6 +140,21 @@ describe.each(sample([1, 3], 1))("on %i NATS servers", (servers) => {
     await consumers.add("ARCHIVE", { durable_name: "reader", ack_policy: "explicit" });
     expect(await take(site.nats, "reader", "ARCHIVE")).toEqual([...early, ...late]);
     const drained = { name: "archive", state: "read", messages_ready: 0, messages_unacknowledged: 0 };
+    await expect.poll(() => site.http.get("outlets")).toContainEqual(expect.objectContaining(drained));
+  });
+
+  it("a work-queue stream keeps only the failing message, and frees the outlet", async () => {
+    await runShell("outlet set jobs");
+    await runProgram('"JOBS"');
+    await publish("us.sent", numbered("job", 20));
+    const { streams, consumers } = site.nats.manager;
+    const stored = async () => (await streams.info("JOBS")).state.messages;
+    await expect.poll(stored).toBe(20);
+    await consumers.add("JOBS", { durable_name: "worker", ack_policy: "explicit" });
+    const worker = await site.nats.stream.consumers.get("JOBS", "worker");
+    for await (const message of await worker.fetch({ max_messages: 20 })) if (message.seq > 1) message.ack();
+    await expect.poll(stored).toBe(1);
+    const drained = { name: "jobs", messages_ready: 0, messages_unacknowledged: 0 };
     await expect.poll(() => site.http.get("outlets")).toContainEqual(expect.objectContaining(drained));
   });
 });

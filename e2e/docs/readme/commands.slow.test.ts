@@ -16,6 +16,7 @@ const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||
   document === "docs/operators/backup.md" ||
   document === "docs/users/nats.md" ||
+  document === "docs/reference/nats-routes.md" ||
   // scripts/test/packages.slow.test.ts installs each package by this recipe.
   code.startsWith("npm install ./vendor/") ||
   /^(curl|docker|npm start -- (--user|backup)|amqp-gateway (user|policy)|export SERVICEBUS_CONNECTION)/.test(code);
