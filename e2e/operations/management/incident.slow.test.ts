@@ -255,6 +255,23 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await page.close();
   });
 
+  it("creates and edits shovels for events in both directions", async () => {
+    const page = await open("shovels/%2F");
+    const into = { "NATS subject": "shop.>", "Destination exchange": "amq.topic" };
+    await act(page, "New events from NATS", { Name: "in", ...into });
+    await act(page, "New events to NATS", { Name: "out", "Source exchange": "amq.topic", "NATS subject": "billing.>" });
+    await act(page, "Edit the shovel in", { "NATS subject": "store.>" });
+    await expect
+      .poll(() => site.http.get("shovels"))
+      .toMatchObject([
+        { name: "out", state: "running", nats_mode: "events", src_exchange: "amq.topic" },
+        { name: "in", state: "running", nats_mode: "events", src_subject: "store.>" },
+      ]);
+    expect(await faultsOf(page)).toEqual([]);
+    for (const name of ["in", "out"]) await act(page, `Delete the shovel ${name}`);
+    await page.close();
+  });
+
   it("creates, edits, restarts and deletes a shovel", async () => {
     const page = await open("shovels/%2F");
     const ends = {

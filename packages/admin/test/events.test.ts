@@ -3,8 +3,8 @@ import { decodeProperties, NO_PROPERTIES } from "@amqp/codec";
 import type { DeliveryReceiver, RelayedMessage } from "@amqp/protocols";
 import { expect, it, vi } from "vitest";
 import { fake, quietLog } from "../../../e2e/harness/fake.ts";
-import { inletRoute } from "../src/outlets/inlet-shovel.ts";
 import { parseEvents } from "../src/shovels/events/definition.ts";
+import { inletRoute } from "../src/shovels/inlet-route.ts";
 
 const FROM_NATS = {
   "nats-mode": "events",

@@ -5,11 +5,11 @@ import { decodeProperties, encodeProperties, type Properties } from "@amqp/codec
 import type { Delivery } from "@amqp/core/ports";
 import { contentOf, type RelayedMessage } from "@amqp/protocols";
 import type { Logger } from "pino";
-import { toPrefetch } from "../shovels/definition.ts";
-import type { LocalEndpoint } from "../shovels/endpoint.ts";
-import { joinProperties, readEventProperties } from "../shovels/events/properties.ts";
-import { type PumpRoute, receiveDeliveries, unlessInvalid } from "../shovels/pump-route.ts";
+import { toPrefetch } from "./definition.ts";
+import type { LocalEndpoint } from "./endpoint.ts";
+import { joinProperties, readEventProperties } from "./events/properties.ts";
 import { adoptInlet, type Inlet, queueArgumentsIn } from "./inlets.ts";
+import { type PumpRoute, receiveDeliveries, unlessInvalid } from "./pump-route.ts";
 
 interface InletOptions {
   readonly log: Logger;

@@ -8,9 +8,9 @@ import { type InletGuard, inletGuardChange, inletGuardsIn, isRefusal, type Refus
 import type { JsonObject, Management } from "@amqp/protocols";
 import { checkWord, WORD_OCTETS } from "@amqp/translator";
 import { sleep } from "@amqp/util";
-import { readEventProperties } from "../shovels/events/properties.ts";
-import { findShovel, type Parameter, SHOVEL, storedShovels, toShovelParameter } from "../shovels/store.ts";
 import { type LimitedKind, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
+import { readEventProperties } from "./events/properties.ts";
+import { findShovel, type Parameter, SHOVEL, storedShovels, toShovelParameter } from "./store.ts";
 
 /** How long a deletion waits for the shovel to empty the queue. */
 const DRAIN_TIMEOUT_MS = 5_000;
