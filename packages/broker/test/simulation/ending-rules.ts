@@ -196,6 +196,15 @@ export const ENDING_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual(await client.count("dead"), MESSAGES);
   },
 
+  "ending: a purge in full storage reports the dead letters of the messages over a limit": async () => {
+    const { site, client } = await filled();
+    site.setFull(true);
+    await client.setPolicy("work", { "max-length": 1 });
+    await sleep(2_000);
+    await client.purge("work");
+    ok(hasWarnedOfLoss("work"), "the purge has not warned");
+  },
+
   "ending: a non-durable queue reports the dead letters that a restart takes": async () => {
     const { site, takeAll, restartAll, beginOutage } = await filled({ durable: false });
     beginOutage(60_000);

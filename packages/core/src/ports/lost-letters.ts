@@ -3,11 +3,12 @@ import type { Log } from "../logger.ts";
 import type { DiscardRecorder } from "./discards.ts";
 import { shownName } from "./shown-name.ts";
 
+/** `messages` is null if their number is unknown. */
 export function reportLostLetters(
   { log, discards }: { readonly log: Log; readonly discards?: DiscardRecorder },
   name: string,
   reason: "deleted" | "purged",
-  messages: number,
+  messages: number | null,
 ): void {
   if (messages === 0) return;
   discards?.record({ kind: "queue", name, reason, outcome: "dead_letter_abandoned", messages });
