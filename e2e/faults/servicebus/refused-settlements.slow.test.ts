@@ -4,7 +4,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { arrayOf, fields, type Outcome, typed } from "@amqp/codec10";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { uuidOf } from "../../../packages/servicebus/src/queue/locks.ts";
 import type { BootedGateway } from "../../harness/booted.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { fillReserve, LIMIT_BYTES, storedBytes } from "../../harness/servicebus/full-storage.ts";
@@ -55,6 +54,7 @@ async function dotNet({ port }: BootedGateway) {
   return client;
 }
 
+const uuidOf = (tag: Buffer) => tag.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 const tokenOf = ({ delivery }: Taken) => ({ "lock-tokens": arrayOf("uuid", [uuidOf(Buffer.from(delivery.tag))]) });
 const settleByToken = (client: Transactor, taken: Taken, status: string) =>
   manage(client, "jobs", "update-disposition", {

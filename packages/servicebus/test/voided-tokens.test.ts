@@ -5,8 +5,8 @@ import { Lifetime } from "@amqp/util";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { fake } from "../../../e2e/harness/fake.ts";
 import type { NewMessage } from "../src/nats/batches.ts";
+import { newToken } from "../src/nats/lock-tokens.ts";
 import { MAX_LISTED_TOKENS, VoidedTokens } from "../src/nats/voided-tokens.ts";
-import { newToken } from "../src/queue/locks.ts";
 
 /** Two gateways on one stream. */
 function start() {

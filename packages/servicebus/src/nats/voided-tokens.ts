@@ -5,8 +5,8 @@
 import { randomBytes } from "node:crypto";
 import type { MessageQuery, StoredMessage } from "@amqp/jetstream/internal";
 import { KeyedMutex, type Lifetime } from "@amqp/util";
-import { randomPartOf, sequenceOf } from "../queue/locks.ts";
 import { type NewMessage, type Terms, ttlHeader } from "./batches.ts";
+import { randomPartOf, sequenceOf } from "./lock-tokens.ts";
 
 /** Twice the longest lock. */
 const RETENTION_MS = 600_000;

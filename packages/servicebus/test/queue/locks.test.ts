@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Locks, newToken } from "../../src/queue/locks.ts";
+import { newToken } from "../../src/nats/lock-tokens.ts";
+import { Locks } from "../../src/queue/locks.ts";
 
 interface Held {
   readonly token: Buffer;

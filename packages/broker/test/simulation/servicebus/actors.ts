@@ -12,7 +12,8 @@ import {
 } from "../../../../codec10/src/index.ts";
 import type { IncomingDelivery } from "../../../../engine10/src/index.ts";
 import { LOCKED_UNTIL, SESSION_FILTER } from "../../../../servicebus/src/links/properties.ts";
-import { LOCK_LOST, SESSION_LOST, sequenceOf, uuidOf } from "../../../../servicebus/src/queue/locks.ts";
+import { sequenceOf, uuidOf } from "../../../../servicebus/src/nats/lock-tokens.ts";
+import { LOCK_LOST, SESSION_LOST } from "../../../../servicebus/src/queue/locks.ts";
 import { FAILED } from "../../../../servicebus/src/queue/settlement.ts";
 import { note, violate } from "../site.ts";
 import { random, sleep, time } from "../time.ts";

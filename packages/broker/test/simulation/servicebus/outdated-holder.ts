@@ -1,6 +1,6 @@
 // A gateway misses the settlement of a lock while it is cut off, and still has that lock when the next one has to move.
 import { arrayOf } from "../../../../codec10/src/index.ts";
-import { uuidOf } from "../../../../servicebus/src/queue/locks.ts";
+import { uuidOf } from "../../../../servicebus/src/nats/lock-tokens.ts";
 import { sleep } from "../time.ts";
 import { Client } from "./client.ts";
 import { type BusGateway, BusSite } from "./site.ts";
