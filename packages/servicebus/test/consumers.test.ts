@@ -53,7 +53,7 @@ function stage(change: object) {
     wire: { subscribe: () => ({ unsubscribe: vi.fn() }) },
     follow: () => vi.fn(),
     maxPayload: 1e6,
-    client: { options: undefined },
+    client: { info: undefined, options: undefined },
   };
   const consumers = new EntityConsumers(fake({ stream, connection, log: { error: vi.fn() }, storeDir: undefined }));
   onTestFinished(() => consumers.close());
