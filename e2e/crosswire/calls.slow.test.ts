@@ -63,7 +63,7 @@ describe("a client calls a NATS service, which calls a worker", () => {
   });
 });
 
-it("on three servers, the next gateway answers the AMQP requests that a crashed one held, and serves NATS callers", async () => {
+it("on three servers, the next gateway answers the AMQP requests that a crashed one held, and serves NATS callers and events", async () => {
   const cluster = await NatsCluster.start();
   onTestFinished(() => cluster.stop());
   const env = { AMQP_PROFILE: "rabbitmq", NATS_URL: cluster.urls };
@@ -75,6 +75,8 @@ it("on three servers, the next gateway answers the AMQP requests that a crashed 
   await define(http, "worker", fromNats("worker", "rpc"));
   const channel = await channelOf(await login(other.port, { user: "guest", password: "guest" }));
   await doubler(channel, "rpc");
+  await define(http, "events-out", toNats("events-out", "events.out", { "nats-mode": "events" }));
+  await define(http, "events-in", fromNats("events.in", "events-in", { "nats-mode": "events" }));
 
   const nats = await connect({ servers: cluster.urls.split(",") });
   onTestFinished(() => nats.close());
@@ -89,7 +91,17 @@ it("on three servers, the next gateway answers the AMQP requests that a crashed 
   const [call, bodies] = [await caller(channel), Array.from({ length: 50 }, (_, n) => `${n}`)];
   const answers = Promise.all(bodies.map((body) => call("to-service", body, { persistent: true })));
   await expect.poll(() => seen.size).toBe(bodies.length);
+  const events = new Set<string>();
+  nats.subscribe("events.out", { callback: (_, event) => void events.add(event.string()) });
+  await nats.flush();
+  for (const body of bodies) channel.sendToQueue("events-out", Buffer.from(body), { persistent: true });
   await leader.kill("SIGKILL");
+  await expect.poll(() => [...events]).toEqual(bodies);
+  const isEventPassed = async (): Promise<boolean> => {
+    nats.publish("events.in", "event");
+    return (await channel.get("events-in")) !== false;
+  };
+  await expect.poll(isEventPassed).toBe(true);
   expect((await answers).map(({ content }) => `${content}`)).toEqual(bodies);
   await expect.poll(double).toBe("42");
 });

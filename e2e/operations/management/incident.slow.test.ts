@@ -264,8 +264,8 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     await expect
       .poll(() => site.http.get("shovels"))
       .toMatchObject([
-        { name: "out", state: "running", nats_mode: "events", src_exchange: "amq.topic" },
         { name: "in", state: "running", nats_mode: "events", src_subject: "store.>" },
+        { name: "out", state: "running", nats_mode: "events", src_exchange: "amq.topic" },
       ]);
     expect(await faultsOf(page)).toEqual([]);
     for (const name of ["in", "out"]) await act(page, `Delete the shovel ${name}`);
