@@ -93,11 +93,9 @@ function toEmulatorConfig(entities: TestEntities): object {
 }
 
 /** Replaces the advice to set a variable, which a test broker ignores. */
-export function adviseOption(text: string): string {
-  return text
-    .replace(
-      /set AMQP_PROFILE=rabbitmq( \(--profile\) or AMQP_NAMES=escaped)?/g,
-      'pass profile: "rabbitmq" to startTestBroker',
-    )
-    .replaceAll("AMQP_PROFILE=rabbitmq", 'the option profile: "rabbitmq"');
+export function adviseInstead(advice: string, setting: string): (text: string) => string {
+  return (text) =>
+    text
+      .replace(/set AMQP_PROFILE=rabbitmq( \(--profile\) or AMQP_NAMES=escaped)?/g, advice)
+      .replaceAll("AMQP_PROFILE=rabbitmq", setting);
 }

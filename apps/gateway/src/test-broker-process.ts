@@ -7,8 +7,9 @@ import { parseWithDefaults } from "./config/parse.ts";
 import { SETTINGS, type SettingName } from "./config/settings/settings.ts";
 import { withTestDefaults } from "./config/sources/presets.ts";
 import type { StartResult } from "./test-broker.ts";
-import { adviseOption, type TestBrokerOptions, toFlags } from "./test-broker-options.ts";
+import { adviseInstead, type TestBrokerOptions, toFlags } from "./test-broker-options.ts";
 
+const adviseOption = adviseInstead('pass profile: "rabbitmq" to startTestBroker', 'the option profile: "rabbitmq"');
 const broker = new ThrowawayBroker();
 process.on("disconnect", () => broker.stop());
 if (!process.connected) broker.stop();

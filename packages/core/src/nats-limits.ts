@@ -10,7 +10,7 @@ export function toRefusal(error: unknown): Refusal {
   const limit = error instanceof Error ? limitIn(error.message) : undefined;
   if (limit !== undefined) return refuse("jetstream-limit", { text: limit });
   if (!isJetStreamFailure(error)) return refuse("bug");
-  const silent = refuse("jetstream-silent");
-  const pause = PauseWatch.recent();
-  return pause === undefined ? silent : { ...silent, text: silent.text.replace("JetStream did not answer", pause) };
+  const cause = PauseWatch.recent() ?? "JetStream did not answer";
+  const text = `${cause}; the outcome of the last command is unknown: connect again and repeat it`;
+  return { ...refuse("jetstream-silent"), text };
 }

@@ -12,6 +12,8 @@ export interface Fault {
   readonly code: 406 | 540;
   /** The rule and the remedy; at most {@link FAULT_OCTETS} octets of UTF-8, one line, without the reply code's name. */
   readonly text: string;
+  /** The RabbitMQ profile accepts the name, kind or key. */
+  readonly needsProfile?: true;
 }
 
 /** The most octets of UTF-8 that a {@link Fault.text} takes. */
@@ -29,6 +31,17 @@ export function isFault(value: unknown): value is Fault {
 export function refuse(code: Fault["code"], before: string, named: string, after: string): Fault {
   const room = FAULT_OCTETS - octetsOf(before) - octetsOf(after) - 2;
   return { kind: "fault", code, text: `${before}'${truncate(printable(named), room)}'${after}` };
+}
+
+/** As {@link refuse}, with the RabbitMQ profile as a further remedy. `others` follows the name of that setting. */
+export function refuseWithoutProfile(
+  code: Fault["code"],
+  before: string,
+  named: string,
+  after: string,
+  others: string = "",
+): Fault {
+  return { ...refuse(code, before, named, `${after}, or set AMQP_PROFILE=rabbitmq${others}`), needsProfile: true };
 }
 
 /**

@@ -2,7 +2,7 @@
  * Translates a binding into the filter subjects that match exactly its messages: the table of HIP §2.1. A binding without an
  * exact filter is refused with 540, never approximated: a wrong delivery is worse than a refusal.
  */
-import { type Fault, isFault, refuse } from "./fault.ts";
+import { type Fault, isFault, refuse, refuseWithoutProfile } from "./fault.ts";
 import { type ExchangeKind, isRoutedKind } from "./names.ts";
 import { lengthFault, ROOT, toPrefix, toWords } from "./subjects.ts";
 import { encodingFault, escapeWord } from "./words.ts";
@@ -46,12 +46,7 @@ function topicFilters(prefix: string, bindingKey: string): readonly string[] | F
   const fixed = isOpen ? words.slice(0, -1) : words;
   if (fixed.includes("#")) {
     const rule = " has # before its end, and NATS matches a rest-wildcard only in last position";
-    return refuse(
-      540,
-      FAULT_PREFIX,
-      bindingKey,
-      `${rule}; bind a key of * for each depth, or set AMQP_PROFILE=rabbitmq`,
-    );
+    return refuseWithoutProfile(540, FAULT_PREFIX, bindingKey, `${rule}; bind a key of * for each depth`);
   }
   const filter = [prefix, ...fixed.map((word) => (word === "*" ? word : escapeWord(word)))].join(".");
   return isOpen ? withRest(filter) : [filter];

@@ -5,7 +5,7 @@
  * and exchange `a.b` with key `c` one subject (HIP §2). A name of `A-Z a-z 0-9 _ -` is its own word; in any other `=XX`
  * stands for each octet that is none of these. Whether clients may use such names is for `strict.ts` to say.
  */
-import { type Fault, octetsOf, refuse } from "./fault.ts";
+import { type Fault, octetsOf, refuse, refuseWithoutProfile } from "./fault.ts";
 import { escapeOctets, textFault, unescapeOctets } from "./words.ts";
 
 /** The exchange kinds that have a translation (HIP §2), and those that only a gateway can route. */
@@ -94,16 +94,12 @@ const UNTRANSLATABLE: ReadonlyMap<string, string> = new Map([
 /**
  * Checks the kind of an exchange.declare. Returns the kind where it is implemented; 540 naming the remedy for `headers`
  * and the kinds of known plugins; 406 in RabbitMQ 4's words for anything else. Kinds are case-sensitive. HIP §2, §4.
+ * `available` lists the kinds that the 406 recommends.
  */
-export function checkKind(kind: string): ExchangeKind | Fault {
+export function checkKind(kind: string, available: string = "direct, fanout or topic"): ExchangeKind | Fault {
   if (kind === "direct" || kind === "fanout" || kind === "topic") return kind;
   const reason = UNTRANSLATABLE.get(kind);
-  const profile = isRoutedKind(kind) || kind === "x-delayed-message" ? ", or set AMQP_PROFILE=rabbitmq" : "";
-  if (reason !== undefined) return refuse(540, "exchange type ", kind, ` ${reason}${profile}`);
-  return refuse(
-    406,
-    kind === "" ? "invalid exchange type " : "unknown exchange type ",
-    kind,
-    "; use direct, fanout or topic",
-  );
+  const refuseKind = isRoutedKind(kind) || kind === "x-delayed-message" ? refuseWithoutProfile : refuse;
+  if (reason !== undefined) return refuseKind(540, "exchange type ", kind, ` ${reason}`);
+  return refuse(406, kind === "" ? "invalid exchange type " : "unknown exchange type ", kind, `; use ${available}`);
 }

@@ -4,6 +4,8 @@
  */
 export class BootError extends Error {
   override readonly name = "BootError";
+  /** The failure, without a remedy that was given separately. */
+  readonly what: string;
 
   /**
    * @param what the failure, in the user's terms
@@ -18,6 +20,7 @@ export class BootError extends Error {
       hasRemedy ? `${oneLine(what)}: ${oneLine(remedy)}` : oneLine(what),
       hasRemedy ? options : (remedy ?? options),
     );
+    this.what = oneLine(what);
   }
 }
 

@@ -9,8 +9,10 @@ import { readConfig } from "../config/config.ts";
 import { type Flags, gatherSettings } from "../config/sources/gather.ts";
 import { addAllSettings, settingFlags } from "../config/sources/options.ts";
 import { withTestDefaults } from "../config/sources/presets.ts";
+import { adviseInstead } from "../test-broker-options.ts";
 import { printError } from "./output.ts";
 
+const adviseFlag = adviseInstead("pass --profile rabbitmq", "--profile rabbitmq");
 const RESET = "reset";
 const INPUT_CLOSED =
   "the test broker stops, because its standard input is closed: keep it open, as in `tail -f /dev/null | amqp-gateway test-broker &`";
@@ -59,11 +61,4 @@ async function serveTests(flags: Flags): Promise<void> {
     .on("error", () => broker.stop())
     .on("close", inputClosed);
   await broker.run();
-}
-
-/** Replaces the advice to set a variable, which a test broker ignores. */
-function adviseFlag(text: string): string {
-  return text
-    .replace(/set AMQP_PROFILE=rabbitmq( \(--profile\) or AMQP_NAMES=escaped)?/g, "pass --profile rabbitmq")
-    .replaceAll("AMQP_PROFILE=rabbitmq", "--profile rabbitmq");
 }

@@ -15,7 +15,7 @@ import { isOutlet, planOutlets } from "./outlets.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
 import { type Applied, Policies } from "./policies.ts";
 import { metadataIn, planSettings, toStep } from "./settings.ts";
-import type { Step } from "./step.ts";
+import { problemsOf, type Step } from "./step.ts";
 import { planUsers } from "./users.ts";
 
 export interface Plan {
@@ -110,8 +110,7 @@ export async function planImport(
   const others = { ...definitions, parameters: definitions.parameters.filter((each) => !isOutlet(each)) };
   const { steps: ofRoot, notes: leftOut } = planParameters(others, root, hasShovels);
   const parameters = [...outlets, ...ofRoot];
-  for (const { name, state } of [...Object.values(steps).flat(), ...users, ...parameters])
-    if (typeof state === "object") problems.push(`${name}: ${state.refused}`);
+  append(problems, [...Object.values(steps).flat(), ...users, ...parameters].flatMap(problemsOf));
   if (!isLive) append(problems, vhostProblemsWithoutProfile(definitions));
   return {
     ...steps,
@@ -292,7 +291,7 @@ class VirtualHostPlan {
 /** A refused argument that the declaration lacks came from the policy. */
 function toState(preview: Preview, { policy, arguments: applied }: Applied = { arguments: {} }): Step["state"] {
   if (!isRefusal(preview)) return preview;
-  const isPolicy = Object.keys(applied).some((name) => preview.text.includes(`'${name}'`));
+  const isPolicy = preview.argument !== undefined && Object.hasOwn(applied, preview.argument);
   return { refused: isPolicy ? `policy ${policy}: ${preview.text}` : preview.text };
 }
 

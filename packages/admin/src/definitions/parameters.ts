@@ -39,7 +39,7 @@ export function planParameters(
       if (step !== undefined) steps.push(step);
       else notes.push(`left out: ${name}, because its password is masked: write the real one, or export with secrets`);
     } else if (component === "federation-upstream" && isUsed(parameter, definitions))
-      steps.push(refusedStep(name, NO_FEDERATION));
+      steps.push({ ...refusedStep(name, NO_FEDERATION), isFederation: true });
     else if (component !== "vhost-limits") notes.push(`left out: ${name}, which the gateway does not use`);
   }
   for (const { name, value = null } of definitions.global_parameters) {

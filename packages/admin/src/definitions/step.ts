@@ -10,9 +10,16 @@ export interface Step {
   readonly state: "new" | "present" | { readonly refused: string };
   /** The type of the durable queue that it declares, which may count towards `AMQP_MAX_REPLICATED_QUEUES`. */
   readonly durableType?: string | undefined;
+  /** It is refused because the file federates. */
+  readonly isFederation?: true;
   /** Further fields of its audit line. */
   readonly audit?: object;
   run(): Promise<Pick<Refusal, "text"> | undefined>;
+}
+
+/** Returns the line that explains a refused step, or none. */
+export function problemsOf({ name, state }: Step): readonly string[] {
+  return typeof state === "object" ? [`${name}: ${state.refused}`] : [];
 }
 
 export function refusedStep(name: string, refused: string): Step {

@@ -1,7 +1,7 @@
 /** The remedies for the errors whose text has none, because it must equal RabbitMQ's or Azure's. */
 import type { RefusalReport } from "@amqp/core/ports";
 
-type Refused = Pick<RefusalReport, "name" | "text">;
+type Refused = Pick<RefusalReport, "name" | "needsProfile">;
 
 const REMEDIES: readonly (readonly [names: RegExp, remedy: string])[] = [
   [
@@ -20,12 +20,8 @@ const REMEDIES: readonly (readonly [names: RegExp, remedy: string])[] = [
   [/lock-lost$/, "Raise the entity's LockDuration, or let the receiver renew its locks."],
 ];
 
-export function needsProfile({ text }: Refused): boolean {
-  return text.includes("set AMQP_PROFILE=rabbitmq");
-}
-
 export function refusalRemedy(error: Refused): string | undefined {
-  if (needsProfile(error))
+  if (error.needsProfile)
     return "Start the gateways with AMQP_PROFILE=rabbitmq (--profile rabbitmq), or change the client as the error says.";
   return REMEDIES.find(([names]) => names.test(error.name))?.[1];
 }

@@ -306,7 +306,7 @@ function observed(services: Services, opened: () => void): Services {
     },
     ending: (released) => services.ending(released),
     closed: () => services.closed(),
-    refused: (name, text) => services.refused(name, text),
+    refused: (...refusal) => services.refused(...refusal),
     countTraffic: (protocol) => services.countTraffic(protocol),
   };
 }

@@ -28,7 +28,7 @@ import { JetStreamUnavailable } from "../ports/jetstream.ts";
 import { storageOf, usesReader } from "../ports/queue-storage.ts";
 import { type ExchangeBindingSpec, toRoutedPlace } from "../ports/specs.ts";
 import type { BindingSpec } from "../ports/virtual-host.ts";
-import { isRefusal, type Refusal, refuse, refuseFault } from "../refusals.ts";
+import { isRefusal, quotingKey, type Refusal, refuse, refuseFault } from "../refusals.ts";
 import { bindingError } from "../routing/matchers.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST, WIDENED_DURATION_MS } from "./consumer-filters.ts";
 import {
@@ -66,7 +66,7 @@ export function bindingFilters(
 ): readonly string[] | Refusal {
   const fault = names === "strict" ? checkBindingKey(kind, key) : undefined;
   const filters = fault ?? toFilters(kind, exchange, key, topology.root);
-  return isFault(filters) ? refuseFault(filters) : filters;
+  return isFault(filters) ? quotingKey(refuseFault(filters), exchange, key) : filters;
 }
 
 const MAX_KEY_BYTES = 255;
@@ -74,7 +74,8 @@ const MAX_KEY_BYTES = 255;
 /** AMQP 1.0 and HTTP can carry longer keys than AMQP 0-9-1. */
 export function checkKeyLength(key: string): Refusal | undefined {
   if (Buffer.byteLength(key) <= MAX_KEY_BYTES) return undefined;
-  return refuse("invalid-binding", { text: `a binding key may have at most ${MAX_KEY_BYTES} bytes; shorten it` });
+  const text = `a binding key may have at most ${MAX_KEY_BYTES} bytes; shorten it`;
+  return { ...refuse("invalid-binding", { text }), quotedKey: null };
 }
 
 /** As {@link bindingFilters}, but the RabbitMQ profile accepts a binding without filters: a routed one. */
@@ -87,7 +88,8 @@ export function planBinding(
   const filters = bindingFilters(context, kind, exchange, binding.key);
   if (!isRefusal(filters) || !serves(context.profile, "routed-bindings")) return filters;
   const text = bindingError(kind, binding);
-  return text === undefined ? (checkKeyLength(binding.key) ?? []) : refuse("invalid-binding", { text });
+  if (text === undefined) return checkKeyLength(binding.key) ?? [];
+  return quotingKey(refuse("invalid-binding", { text }), exchange, binding.key);
 }
 
 /** The cleanup that follows changes of a queue. */
@@ -187,7 +189,7 @@ export class Bindings {
     const destination = await this.#exchange(spec.destination);
     if (destination === undefined) return refuse("no-exchange", { exchange: spec.destination });
     const text = bindingError(source.kind, spec);
-    if (text !== undefined) return refuse("invalid-binding", { text });
+    if (text !== undefined) return quotingKey(refuse("invalid-binding", { text }), spec.source, spec.key);
     signal?.throwIfAborted();
     await addRouted(this.#context, toRoutedPlace(spec), source, destination);
     return undefined;

@@ -1,7 +1,7 @@
 /** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
 
 import { type Exchange, type NamespaceRecords, queueSettings, type Topology, toQueueSettings } from "@amqp/topology";
-import { checkKind, type ExchangeKind, type Fault, isFault, isRoutedKind, toName } from "@amqp/translator";
+import { checkKind, type ExchangeKind, type Fault, isRoutedKind, toName } from "@amqp/translator";
 import { type Profile, serves } from "./behaviours.ts";
 import { readArguments } from "./difference.ts";
 
@@ -13,11 +13,7 @@ export const HEADERS_EXCHANGES: ReadonlySet<string> = new Set(["amq.headers", "a
 /** Returns the exchange type if the profile has it. */
 export function checkExchangeKind(kind: string, profile: Profile | undefined): ExchangeKind | Fault {
   if (!serves(profile, "routed-bindings")) return checkKind(kind);
-  if (isRoutedKind(kind)) return kind;
-  const checked = checkKind(kind);
-  if (!isFault(checked)) return checked;
-  const remedy = "use direct, fanout, topic, headers or x-consistent-hash";
-  return { ...checked, text: checked.text.replace(/use direct, fanout or topic$/, remedy) };
+  return isRoutedKind(kind) ? kind : checkKind(kind, "direct, fanout, topic, headers or x-consistent-hash");
 }
 
 /** The type of an exchange that holds messages back, and then routes them as the type in its argument `x-delayed-type` does. */

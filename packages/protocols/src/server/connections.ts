@@ -187,10 +187,9 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.#rateLimiter.failed(this.origin, performance.now(), credentials);
   }
 
-  refused(name: RefusalName, text: string = ""): void {
+  refused(name: RefusalName, text: string = "", { needsProfile }: Pick<Refusal, "needsProfile"> = {}): void {
     this.#registry.refused(name);
-    if (serves(this.profile, "all-arguments") || this.#registry.hasAdvisedProfile || !text.includes("AMQP_PROFILE="))
-      return;
+    if (!needsProfile || serves(this.profile, "all-arguments") || this.#registry.hasAdvisedProfile) return;
     // Frameworks retry such a refusal for ever, and log it quietly.
     this.#registry.hasAdvisedProfile = true;
     this.log.warn({ refusal: name }, `a client needs the RabbitMQ profile; this is logged once: ${reworded(text)}`);

@@ -96,7 +96,7 @@ export interface Services {
   /** The connection has ended its socket: it no longer counts. */
   closed(): void;
   /** For the statistics: a refusal closed a channel or a connection. */
-  refused(name: RefusalName, text?: string): void;
+  refused(name: RefusalName, text?: string, facts?: Pick<Refusal, "needsProfile">): void;
 }
 
 /** Resolves when a stopping connection need not wait for jobs any longer. A job is a client's work on a message that it has received. */

@@ -3,6 +3,13 @@
 /** What is wrong with a description, in one line. */
 export class DescriptionError extends Error {
   override readonly name: string = "DescriptionError";
+  /** The entity's property that is invalid, if the error is about one. */
+  readonly property: string | undefined;
+
+  constructor(message?: string, options?: ErrorOptions & { readonly property?: string }) {
+    super(message, options);
+    this.property = options?.property;
+  }
 }
 
 /** A new entity or rule would exceed the limit of replicated queues, or a quota of the tier. */

@@ -140,18 +140,16 @@ export function checkSubscriptionName(name: unknown): string {
 export function readOptions(description: Pick<EntityDescription, "kind" | "path" | "properties">): QueueOptions {
   const { path } = description;
   const properties = wholeProperties(description);
-  const fail = (text: string): never => {
-    throw new DescriptionError(`${withoutNamespace(path)}: ${text}`);
-  };
+  const fail = (property: string, rule: string): never => failProperty(path, property, rule);
   const duration = (name: string): number => {
     const parsed = parseDuration(properties[name] ?? NEVER);
     if (parsed !== undefined && parsed > 0) return parsed;
-    return fail(`${name} is ${JSON.stringify(properties[name])}: write a duration such as PT1M`);
+    return fail(name, `is ${JSON.stringify(properties[name])}: write a duration such as PT1M`);
   };
   const flag = (name: string): boolean => {
     const { [name]: text = "false" } = properties;
     if (/^(true|false)$/i.test(text)) return text.toLowerCase() === "true";
-    return fail(`${name} must be true or false`);
+    return fail(name, "must be true or false");
   };
   const target = (name: string): string | undefined => {
     const text = pathOf(properties[name] ?? "");
@@ -160,22 +158,22 @@ export function readOptions(description: Pick<EntityDescription, "kind" | "path"
 
   const lockDuration = duration("LockDuration");
   if (properties.LockDuration !== undefined && (lockDuration < 1_000 || lockDuration > MAX_LOCK_DURATION_MS)) {
-    fail("LockDuration must be at least PT1S and at most PT5M");
+    fail("LockDuration", "must be at least PT1S and at most PT5M");
   }
   const maxDeliveryCount = Number(properties.MaxDeliveryCount ?? 1);
   if (!Number.isInteger(maxDeliveryCount) || maxDeliveryCount < 1 || maxDeliveryCount > MAX_DELIVERY_COUNT) {
-    fail(`MaxDeliveryCount must be a whole number from 1 to ${MAX_DELIVERY_COUNT}`);
+    fail("MaxDeliveryCount", `must be a whole number from 1 to ${MAX_DELIVERY_COUNT}`);
   }
   const { MaxMessageSizeInKilobytes: kilobytes } = properties;
   if (kilobytes !== undefined && !/^[1-9]\d*$/.test(kilobytes)) {
-    fail("MaxMessageSizeInKilobytes must be a positive whole number");
+    fail("MaxMessageSizeInKilobytes", "must be a positive whole number");
   }
   const idleLimit = duration("AutoDeleteOnIdle");
-  if (idleLimit < MIN_AUTO_DELETE_IDLE_MS) fail("AutoDeleteOnIdle must be at least PT5M");
+  if (idleLimit < MIN_AUTO_DELETE_IDLE_MS) fail("AutoDeleteOnIdle", "must be at least PT5M");
   const status =
-    STATUSES.find((each) => each === properties.Status) ?? fail(`Status must be one of ${STATUSES.join(", ")}`);
+    STATUSES.find((each) => each === properties.Status) ?? fail("Status", `must be one of ${STATUSES.join(", ")}`);
   if ((properties.UserMetadata ?? "").length > MAX_METADATA_CHARS)
-    fail(`UserMetadata may have at most ${MAX_METADATA_CHARS} characters`);
+    fail("UserMetadata", `may have at most ${MAX_METADATA_CHARS} characters`);
   // Must be a valid duration even without duplicate detection.
   const duplicateWindow = duration("DuplicateDetectionHistoryTimeWindow");
   const forwardTo = target("ForwardTo");
@@ -207,12 +205,15 @@ export function checkLimits({ path, properties }: Pick<EntityDescription, "path"
   const { DuplicateDetectionHistoryTimeWindow: window, MaxSizeInMegabytes: size } = properties;
   const milliseconds = window === undefined ? MIN_DUPLICATE_WINDOW_MS : (parseDuration(window) ?? 0);
   if (milliseconds < MIN_DUPLICATE_WINDOW_MS || milliseconds > MAX_DUPLICATE_WINDOW_MS) {
-    const text = "DuplicateDetectionHistoryTimeWindow must be at least PT20S and at most P7D";
-    throw new DescriptionError(`${withoutNamespace(path)}: ${text}`);
+    failProperty(path, "DuplicateDetectionHistoryTimeWindow", "must be at least PT20S and at most P7D");
   }
   if (size !== undefined && !/^[1-9]\d*$/.test(size)) {
-    throw new DescriptionError(`${withoutNamespace(path)}: MaxSizeInMegabytes must be a positive whole number`);
+    failProperty(path, "MaxSizeInMegabytes", "must be a positive whole number");
   }
+}
+
+function failProperty(path: string, property: string, rule: string): never {
+  throw new DescriptionError(`${withoutNamespace(path)}: ${property} ${rule}`, { property });
 }
 
 const STATUSES: readonly Status[] = ["Active", "Disabled", "SendDisabled", "ReceiveDisabled"];

@@ -41,7 +41,9 @@ export function checkTierSize(entity: EntityDescription): void {
   const partitions = readOptions(entity).isPartitioned === true ? PARTITIONS : 1;
   if (SIZES_MB.includes(Number(wholeProperties(entity).MaxSizeInMegabytes) / partitions)) return;
   const sizes = SIZES_MB.join(", ");
-  throw new DescriptionError(`${withoutNamespace(entity.path)}: MaxSizeInMegabytes must be one of ${sizes} in Azure`);
+  throw new DescriptionError(`${withoutNamespace(entity.path)}: MaxSizeInMegabytes must be one of ${sizes} in Azure`, {
+    property: "MaxSizeInMegabytes",
+  });
 }
 
 /** `siblings` are the other subscriptions of its topic, or the other entities of its namespace. @throws DescriptionError */

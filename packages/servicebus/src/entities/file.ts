@@ -33,6 +33,9 @@ export class EntityFileError extends Error {
   override readonly name: string = "EntityFileError";
 }
 
+/** Its message begins with the line. */
+class LocatedError extends EntityFileError {}
+
 type Fields = Readonly<Record<string, unknown>>;
 
 interface Source {
@@ -144,7 +147,7 @@ function toProperties(value: unknown, entity: string, known: readonly string[], 
   const given = Object.entries(fieldsOf(value, entity, known, source)).filter(([, each]) => each !== "");
   for (const [name, each] of given) {
     if (["string", "number", "boolean"].includes(typeof each)) continue;
-    throw new EntityFileError(`${entity}: ${name} must be a string, number or boolean`);
+    throw new DescriptionError(`${entity}: ${name} must be a string, number or boolean`, { property: name });
   }
   return Object.fromEntries(
     given.map(([name, each]) => [name, String(name.startsWith("Forward") ? withSlashes(each) : each)]),
@@ -313,10 +316,10 @@ function locating<T>(item: unknown, { json }: Source, read: () => T): T {
     return read();
   } catch (error) {
     const isInvalid = error instanceof DescriptionError || error instanceof EntityFileError;
-    if (!isInvalid || /^line \d+: /.test(error.message)) throw error;
+    if (!isInvalid || error instanceof LocatedError) throw error;
     const [, properties] = Object.entries(item ?? {}).find(([key]) => key.toLowerCase() === "properties") ?? [];
-    const message = error.message.toLowerCase();
-    const key = Object.keys(properties ?? {}).find((name) => message.includes(`: ${name.toLowerCase()} `));
-    throw new EntityFileError(json.at(key === undefined ? item : properties, key) + error.message);
+    const property = error instanceof DescriptionError ? error.property?.toLowerCase() : undefined;
+    const key = Object.keys(properties ?? {}).find((name) => name.toLowerCase() === property);
+    throw new LocatedError(json.at(key === undefined ? item : properties, key) + error.message);
   }
 }
