@@ -93,7 +93,7 @@ it.each<[string, Partial<typeof USUAL>, after10Minutes: boolean, after70Minutes:
         minute < boundUntil ? [{ exchange: "events", queue: "parcels", key: "parcel.created", arguments: "" }] : [],
       queuesFor: async () => [],
       nats: undefined,
-      exchangeBindings: undefined,
+      exchangeBindings: () => [],
     });
     const parts = {
       at: minute * MINUTE_MS,
@@ -170,7 +170,7 @@ it("suggests a name only for the warnings that are shown, and lets other work ru
     bindings: () => [],
     queuesFor: async () => [],
     nats: undefined,
-    exchangeBindings: undefined,
+    exchangeBindings: () => [],
   });
   const queue = {
     exclusive: false,

@@ -95,8 +95,6 @@ export {
   /** @deprecated Internal to the gateway. */
   type InspectOptions,
   /** @deprecated Internal to the gateway. */
-  type Inspector,
-  /** @deprecated Internal to the gateway. */
   inspectStorage,
   /** @deprecated Internal to the gateway. */
   isLoginRefused,
@@ -213,8 +211,6 @@ export {
   /** @deprecated Internal to the gateway. */
   type ServiceBusVisit,
   /** @deprecated Internal to the gateway. */
-  type Services,
-  /** @deprecated Internal to the gateway. */
   type SettingsChange,
   /** @deprecated Internal to the gateway. */
   type Settlement,
@@ -250,8 +246,6 @@ export {
   type UserRights,
   /** @deprecated Internal to the gateway. */
   type Users,
-  /** @deprecated Internal to the gateway. */
-  type VirtualHost,
   /** @deprecated Internal to the gateway. */
   visitServiceBus,
   /** @deprecated Internal to the gateway. */

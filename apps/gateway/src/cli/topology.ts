@@ -50,7 +50,7 @@ export async function showQueues(management: Management, isJson: boolean): Promi
 async function readQueues(management: Management): Promise<readonly QueueItem[]> {
   const { items, missing } = await management.queues({ allowUncounted: true });
   warnOfMissing(missing);
-  const sizes = await management.inspector.sizes?.(items);
+  const sizes = await management.inspector.sizes(items);
   return items.map((queue) => ({ ...queue, size: sizes?.get(queue.name) })).sort(byName);
 }
 

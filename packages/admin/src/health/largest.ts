@@ -59,7 +59,7 @@ export class Largest {
       keepers.push(...ranked(await this.#ofEntities().catch(() => [])));
     }
     await forEachConcurrently(led(), VHOST_CONCURRENCY, async ({ vhost, stream = "", inspector }) => {
-      for (const use of (await inspector.largest?.().catch(() => [])) ?? []) keepers.push({ ...use, vhost, stream });
+      for (const use of await inspector.largest().catch(() => [])) keepers.push({ ...use, vhost, stream });
     });
     return keepers;
   }

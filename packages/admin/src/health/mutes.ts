@@ -39,13 +39,13 @@ async function idOf(
   entities: Entities,
 ): Promise<number | undefined> {
   if (isPattern || type === "client" || (type === "exchange" && name === "amq.default")) return 0;
-  return type === "entity" ? await entities?.createdAt?.(name) : inspector.idOf?.(type, name);
+  return type === "entity" ? await entities?.createdAt?.(name) : inspector.idOf(type, name);
 }
 
 /** Sorts the stored mutes by whether their object still exists. Without `entities`, those of entities count as live. */
 export async function readMutes(inspector: Inspector, entities: Entities): Promise<Record<"live" | "stale", Mute[]>> {
   const found: Record<"live" | "stale", Mute[]> = { live: [], stale: [] };
-  for (const mute of inspector.mutes?.() ?? []) {
+  for (const mute of inspector.mutes()) {
     const isLive =
       (mute.type === "entity" && entities === undefined) || (await idOf(mute, inspector, entities)) === mute.id;
     found[isLive ? "live" : "stale"].push(mute);
@@ -85,7 +85,7 @@ export async function setMute(
   await management.sync();
   const id = await idOf({ type, name, ...pattern }, management.inspector, entities);
   if (id === undefined) throw new MuteError("missing", `there is no ${type} ${JSON.stringify(name)}`);
-  const known = management.inspector.mutes?.().find((each) => muteKey(each) === muteKey(target));
+  const known = management.inspector.mutes().find((each) => muteKey(each) === muteKey(target));
   await change(management, "set", {
     kind,
     type,
@@ -99,7 +99,7 @@ export async function setMute(
 /** Removes the mute. @throws MuteError */
 export async function clearMute(management: Management, target: MuteTarget): Promise<void> {
   await management.sync();
-  const stored = management.inspector.mutes?.().filter((each) => muteKey(each) === muteKey(target)) ?? [];
+  const stored = management.inspector.mutes().filter((each) => muteKey(each) === muteKey(target));
   if (stored.length === 0)
     throw new MuteError("missing", `${target.kind} is not muted for the ${target.type} ${JSON.stringify(target.name)}`);
   for (const mute of stored) await change(management, "clear", mute);

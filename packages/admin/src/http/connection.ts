@@ -296,9 +296,9 @@ function observed(services: Services, opened: () => void): Services {
     ...services,
     loginDelay: (atMost, user) => services.loginDelay(atMost, user),
     loginFailed: (credentials, knownUser) => services.loginFailed(credentials, knownUser),
-    userRefused: (name, user) => services.userRefused?.(name, user),
-    charge: (resource, amount) => services.charge?.(resource, amount) ?? true,
-    tokenRefused: () => services.tokenRefused?.(),
+    userRefused: (name, user) => services.userRefused(name, user),
+    charge: (resource, amount) => services.charge(resource, amount),
+    tokenRefused: () => services.tokenRefused(),
     opened: (user) => {
       const refusal = services.opened(user);
       if (refusal === undefined) opened();

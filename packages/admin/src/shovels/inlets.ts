@@ -67,12 +67,12 @@ function guardedNames({ settings }: Management): readonly string[] {
 
 function guardOf({ settings, inspector }: Management, name: string): InletGuard | undefined {
   const guard = settings && inletGuardsIn(settings).get(name);
-  return guard?.queueId === inspector.idOf?.("queue", name) ? guard : undefined;
+  return guard?.queueId === inspector.idOf("queue", name) ? guard : undefined;
 }
 
 /** The guard comes first, so that no policy can drop the first messages. */
 async function guardAndBind(management: Management, { name, exchange }: Inlet): Promise<void> {
-  const guard = { queueId: management.inspector.idOf?.("queue", name) ?? 0, exchange };
+  const guard = { queueId: management.inspector.idOf("queue", name) ?? 0, exchange };
   if (!isDeepStrictEqual(guardOf(management, name), guard))
     check(await management.changeSettings(inletGuardChange(name, guard)));
   check(await management.bind({ queue: name, exchange: name, key: "" }));
@@ -125,7 +125,7 @@ export async function setInlet(
   if (lack !== undefined) throw new InletError(lack);
   check(await root.changeSettings({ part: "parameters", set: toShovelParameter(root, vhost, name, shovelOf(inlet)) }));
   // The shovel declares a missing queue in the same way.
-  const hasQueue = management.inspector.idOf?.("queue", name) !== undefined;
+  const hasQueue = management.inspector.idOf("queue", name) !== undefined;
   const queue = hasQueue
     ? undefined
     : await management.declareQueue(name, { durable: true, arguments: queueArgumentsIn(management) });
@@ -141,7 +141,7 @@ function findNamesake(root: Management, management: Management, { vhost, name }:
   const shovel = findShovel(root, vhost, name);
   if (shovel !== undefined) return toInlet(shovel) === undefined ? "shovel" : undefined;
   if (guardOf(management, name) !== undefined) return undefined;
-  return (["queue", "exchange"] as const).find((kind) => management.inspector.idOf?.(kind, name) !== undefined);
+  return (["queue", "exchange"] as const).find((kind) => management.inspector.idOf(kind, name) !== undefined);
 }
 
 /** Closes an inlet, and deletes it when its messages have been forwarded. @throws InletError */

@@ -357,9 +357,9 @@ export class Model {
       ),
       takePublishedKeys: gather(this.#clients.keySample),
       shared: gather(entities.map((queue) => ({ ...toUse(queue), holders: this.#holdersOf(queue) }))),
-      share: undefined,
+      share: () => undefined,
       limits: undefined,
-      sizes: undefined,
+      sizes: async () => new Map(),
     };
     return fake({
       inspectors: () => [{ vhost: "/", inspector, stream: undefined }],

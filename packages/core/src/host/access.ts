@@ -14,8 +14,7 @@ import type { Routing } from "../routing/routing.ts";
 const READ_CHECK_INTERVAL_MS = 1_500;
 
 export class Access {
-  /** Called with the subject if a queue that the login is subscribed to may no longer be read. */
-  revoked: (subject: string) => void = () => undefined;
+  readonly #revoked: ((subject: string) => void) | undefined;
   /** The queue of each subscription. */
   readonly #subscribed: Map<Subscription, string> = new Map();
   #timer: NodeJS.Timeout | undefined;
@@ -25,14 +24,19 @@ export class Access {
   readonly #exists: (queue: string) => boolean;
   readonly #principal: NatsPrincipal | undefined;
 
-  /** Without permissions, everything is permitted. */
+  /**
+   * Without permissions, everything is permitted.
+   * `revoked` is called with the subject if a queue that the login is subscribed to may no longer be read.
+   */
   constructor(
     permissions: Permissions | undefined,
     routing: Routing,
 
     exists: (queue: string) => boolean,
     principal?: NatsPrincipal,
+    revoked?: (subject: string) => void,
   ) {
+    this.#revoked = revoked;
     this.#exists = exists;
     this.#principal = principal;
     this.#permissions = permissions;
@@ -126,7 +130,7 @@ export class Access {
     );
     const denied = (await Promise.all(checks)).find((subject) => subject !== undefined);
     this.#timer = this.#subscribed.size > 0 ? this.#timer?.refresh() : undefined;
-    if (denied !== undefined) this.revoked(denied);
+    if (denied !== undefined) this.#revoked?.(denied);
   }
 
   /** The refusal for a subject that NATS has denied. It names the missing one of `needs`, or the last if that is unknown. */

@@ -13,11 +13,11 @@ export class SharedTopic<Item extends object> {
 
   /** Offers this process's items. `refresh` runs before each reading. */
   share(inspector: Pick<Inspector, "share">, items: () => readonly Item[], refresh?: () => Promise<void>): void {
-    inspector.share?.(this.#name, items, refresh);
+    inspector.share(this.#name, items, refresh);
   }
 
   /** Reads the items of all gateways. */
   read(inspector: Pick<Inspector, "shared"> | undefined): Promise<Gathered<Item>> | undefined {
-    return inspector?.shared?.<Item>(this.#name);
+    return inspector?.shared<Item>(this.#name);
   }
 }

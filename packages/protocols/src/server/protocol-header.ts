@@ -45,7 +45,7 @@ class UndecidedConnection implements ProtocolConnection {
   }
 
   receive(chunk: Buffer): void {
-    if (this.#services.charge?.("bytes", chunk.length) === false) return;
+    if (!this.#services.charge("bytes", chunk.length)) return;
     if (this.#decided !== undefined) {
       this.#decided.receive(chunk);
       return;

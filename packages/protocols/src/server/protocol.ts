@@ -84,11 +84,11 @@ export interface Services {
   /** With the password, a repeat of the same credentials delays nobody. `knownUser` is set if that user exists. */
   loginFailed(credentials?: { readonly user: string; readonly password?: string }, knownUser?: string): void;
   /** Counts what the client uses before its login against the budget of all such clients. False if the connection was dropped. */
-  charge?(resource: "bytes" | "sessions" | "links", amount: number): boolean;
+  charge(resource: "bytes" | "sessions" | "links", amount: number): boolean;
   /** Counts as a failed login, but delays no other: SDKs also present tokens that have just expired. */
-  tokenRefused?(): void;
+  tokenRefused(): void;
   /** For the statistics: a user that has logged in is refused a connection. */
-  userRefused?(name: RefusalName, user: string): void;
+  userRefused(name: RefusalName, user: string): void;
   /** The handshake is complete: from now on the connection counts as that user's. Refuses where a limit is reached. */
   opened(user: string): Refusal | undefined;
   /** The connection ends, once; `released` resolves when everything that it held is given back. */

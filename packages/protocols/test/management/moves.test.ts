@@ -88,7 +88,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
   };
   const all = () => ALL.map(delivery);
   const virtualHost = {
-    isStreamQueue: undefined,
+    isStreamQueue: () => false,
     rights: undefined,
     profile: undefined,
     ...HOST,
@@ -180,7 +180,7 @@ it.for<[string, string[], object, string?]>([
     },
   };
   const virtualHost = {
-    isStreamQueue: undefined,
+    isStreamQueue: () => false,
     rights: undefined,
     profile: undefined,
     ...HOST,

@@ -252,7 +252,7 @@ it.for([
   "a user's limits %j count all gateways, beside the virtual host's refusal %j",
   async ([limits, ofHost, refusal]) => {
     const items = ["ada", "bob"].map((user) => ({ user, connections: 1, channels: 2, source: "" }));
-    const usage = new Usage(fake({ shared: async () => ({ items }), share: undefined }));
+    const usage = new Usage(fake({ shared: async () => ({ items }), share: () => undefined }));
     usage.add("ada", fake({ channels: 2 }));
     const checks = usage.limitsOf(() => fake({ name: "ada", limits }), {
       countElsewhere: vi.fn(),

@@ -193,8 +193,6 @@ it.for([
     );
     const ready = [...deliveries];
     const host = {
-      isStreamQueue: undefined,
-      queuesReached: undefined,
       ...hostWith(outcomes),
       describeQueue: () => ({}),
       checkQueue: async () => ({ messages: 2 }),

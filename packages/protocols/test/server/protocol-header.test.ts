@@ -21,7 +21,7 @@ function accept(): { readonly connection: ProtocolConnection; readonly heard: st
   });
   const port = byProtocolHeader({ amqp091: protocol("0-9-1"), amqp10: protocol("1.0") });
   return {
-    connection: port.accept(fake<Transport>({}), fake<Services>({ limits: DEFAULT_LIMITS, charge: undefined })),
+    connection: port.accept(fake<Transport>({}), fake<Services>({ limits: DEFAULT_LIMITS, charge: () => true })),
     heard,
   };
 }

@@ -123,7 +123,7 @@ export class Routes {
       for (const { exchange: source, key, arguments: args } of inspector.bindings(target))
         yield addPresent({ source, key, target, to }, args);
     }
-    for (const { source, key, destination, arguments: args } of inspector.exchangeBindings?.() ?? [])
+    for (const { source, key, destination, arguments: args } of inspector.exchangeBindings())
       yield addPresent({ source, key, target: destination, to: "exchange" }, args);
     // Separate counts, so that short-lived queues cannot crowd out the others.
     const former = { exchange: 0, permanent: 0, temporary: 0 };

@@ -142,14 +142,14 @@ async function read(broker: RunningBroker, detail: Detail, health: HealthWatch):
   const inspectors = new Map(broker.inspectors().map(({ vhost, inspector }) => [vhost, inspector]));
   const virtualHosts = await Promise.all(
     led.map(async (status) =>
-      toCounts(status, await ifInTime(inspectors.get(status.vhost)?.sizes?.(status.queues)), detail),
+      toCounts(status, await ifInTime(inspectors.get(status.vhost)?.sizes(status.queues)), detail),
     ),
   );
   const discards = (detail === "queues" ? [...inspectors] : []).flatMap(([vhost, inspector]) =>
-    (inspector.ownDiscardCounts?.() ?? []).map((count) => ({ ...count, vhost })),
+    inspector.ownDiscardCounts().map((count) => ({ ...count, vhost })),
   );
   const publishes = (detail === "queues" ? [...inspectors] : []).flatMap(([vhost, inspector]) =>
-    (inspector.ownPublishes?.() ?? []).map((traffic) => ({ ...traffic, vhost })),
+    inspector.ownPublishes().map((traffic) => ({ ...traffic, vhost })),
   );
   return { troubles, streams, discards, publishes, virtualHosts, entities, ...storage, process: ofProcess };
 }

@@ -26,7 +26,7 @@ const rootOf = (broker: Broker): Inspector | undefined =>
 
 export async function readUses(broker: Broker): Promise<Uses> {
   const root = rootOf(broker);
-  const [uses, counts] = await Promise.all([ENTITY_USES_TOPIC.read(root), root?.discardCounts?.("entity")]);
+  const [uses, counts] = await Promise.all([ENTITY_USES_TOPIC.read(root), root?.discardCounts("entity")]);
   return {
     byPath: Map.groupBy(uses?.items ?? [], ({ path }) => path),
     discards: Map.groupBy(counts?.items ?? [], ({ name }) => name),

@@ -9,7 +9,7 @@ import { exchangeToStats } from "./totals.ts";
 
 export function listExchanges(session: Session, vhost?: string): Listed<shown.Exchange> {
   return ofEach(session, vhost, async (management, name) => {
-    const publishes = Map.groupBy((await management.inspector.publishes?.())?.items ?? [], ({ exchange }) => exchange);
+    const publishes = Map.groupBy((await management.inspector.publishes()).items, ({ exchange }) => exchange);
     const kind = {
       kind: "direct",
       durable: true,
