@@ -1,8 +1,8 @@
 // The judgement of a queue's consumers from its readings, one every ten seconds, with `AMQP_QUEUE_TROUBLE_AFTER=60`.
 import { expect, it } from "vitest";
-import { Backlog } from "../src/health/applications/backlog.ts";
 import { toPeriods } from "../src/health/applications/finding.ts";
-import type { Reading } from "../src/health/applications/reading.ts";
+import { Backlog } from "../src/health/applications/queues/backlog.ts";
+import type { Reading } from "../src/health/applications/queues/reading.ts";
 
 const IDLE = { ready: 0, unacked: 0, consumers: 0, delivered: 0, redelivered: 0, acknowledged: 0, settled: 0 };
 const client = { name: "billing", user: "app", peer: "10.0.0.7:50412" };

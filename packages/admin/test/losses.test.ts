@@ -7,8 +7,8 @@ import { fake } from "../../../e2e/harness/fake.ts";
 import { parseDefinitions } from "../src/definitions/format.ts";
 import { toPeriods } from "../src/health/applications/finding.ts";
 import { Judge } from "../src/health/applications/judge.ts";
-import { loopRemedy, mainCause } from "../src/health/applications/loops.ts";
-import { isMisspelling } from "../src/health/applications/misspelling.ts";
+import { loopRemedy, mainCause } from "../src/health/applications/queues/loops.ts";
+import { isMisspelling } from "../src/health/applications/routing/misspelling.ts";
 import type { Snapshot } from "../src/health/applications/snapshot.ts";
 import { findingsIn } from "../src/migrate/report.ts";
 

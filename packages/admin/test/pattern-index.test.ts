@@ -1,7 +1,7 @@
 import { keyMatches } from "@amqp/translator";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { PatternIndex } from "../src/health/applications/pattern-index.ts";
+import { PatternIndex } from "../src/health/applications/routing/pattern-index.ts";
 
 it("the index finds exactly the patterns that match a key", () => {
   const keyOf = (...words: string[]) =>

@@ -13,12 +13,12 @@ import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
 import { storageOf } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
 import { anyAbove } from "../storage/stream-search.ts";
-import type { IntervalCloser } from "./bindings.ts";
+import type { IntervalCloser } from "./bindings/bindings.ts";
+import { Rebinds } from "./bindings/rebinds.ts";
 import { type ConsumerFilters, MAX_FILTERS_IN_BURST } from "./consumer-filters.ts";
 import { type LeaderContext, leaderTask, queueLock, retryConflicts } from "./context.ts";
 import type { QueueLifecycle } from "./queue-lifecycle.ts";
-import { Rebinds } from "./rebinds.ts";
-import type { Repair } from "./repair.ts";
+import type { Repair } from "./repair/repair.ts";
 import { deleteOrphanStreams } from "./stream-queues.ts";
 
 /** The first and the longest delay before a queue is checked again. */

@@ -10,11 +10,11 @@ import { endsWithBroker, type QueueSpec } from "../ports/specs.ts";
 import type { Verdict } from "../ports/verdict.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";
 import { newEpoch } from "../storage/checkpoints.ts";
+import { removeRouted } from "./bindings/routed-bindings.ts";
 import type { ConsumerFilters } from "./consumer-filters.ts";
-import type { ConsumerRestorer } from "./consumer-restorer.ts";
 import { type LeaderContext, queueLock, retryConflicts } from "./context.ts";
 import { MAX_PLACEMENTS, type MemoryConsumers } from "./memory-consumers.ts";
-import { removeRouted } from "./routed-bindings.ts";
+import type { ConsumerRestorer } from "./repair/consumer-restorer.ts";
 import { createStream } from "./stream-queues.ts";
 
 /** The auto-delete exchanges of these bindings; not one that was declared again since, which may not have been bound yet. */

@@ -2,7 +2,7 @@
  * The unsettled messages of one queue or priority level that its owner has not taken yet, as a list of sequences.
  *
  * The list is complete up to the feed's position, provided that the gateway still has its lease: a binding begins only above the
- * messages that were stored before all gateways with a lease knew of it (`leader/bindings.ts`).
+ * messages that were stored before all gateways with a lease knew of it (`leader/bindings/bindings.ts`).
  */
 import type { Topology } from "@amqp/topology";
 import { matches } from "@amqp/translator";

@@ -2,9 +2,9 @@
 
 import { expect, it, vi } from "vitest";
 import { fake } from "../../../../e2e/harness/fake.ts";
+import { removeRouted } from "../../src/leader/bindings/routed-bindings.ts";
 import { changeQueue } from "../../src/leader/context.ts";
-import { Rebuilds } from "../../src/leader/rebuilds.ts";
-import { removeRouted } from "../../src/leader/routed-bindings.ts";
+import { Rebuilds } from "../../src/leader/repair/rebuilds.ts";
 import { SubscriptionRegistry } from "../../src/leader/subscriptions.ts";
 import { extend, leader, QUEUE } from "./context.ts";
 

@@ -1,7 +1,7 @@
 import type { Interval } from "@amqp/topology";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { rewound } from "../../src/leader/repair.ts";
+import { rewound } from "../../src/leader/repair/repair.ts";
 
 const holds = ({ from, until = Number.POSITIVE_INFINITY }: Interval, at: number) => at > from && at <= until;
 

@@ -2,8 +2,8 @@
 import type { QueueReport } from "@amqp/broker";
 import { toName } from "@amqp/translator";
 import { OBJECT_COST, Slices } from "@amqp/util";
-import type { Role } from "./reading.ts";
-import type { Routes } from "./routes.ts";
+import type { Role } from "./queues/reading.ts";
+import type { Routes } from "./routing/routes.ts";
 
 /** Frameworks copy failed messages to such queues themselves. The rest of the name is often that of the source. */
 const FAILURE_NAME =

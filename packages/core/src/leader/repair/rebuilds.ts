@@ -6,8 +6,8 @@
 import { TaskStatus } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { Limiter } from "@amqp/util";
-import { NotLeading } from "../gateways/leader-election.ts";
-import { type LeaderContext, leaderTask } from "./context.ts";
+import { NotLeading } from "../../gateways/leader-election.ts";
+import { type LeaderContext, leaderTask } from "../context.ts";
 
 /** More would only delay the clients' own requests. */
 const CONCURRENCY = 16;

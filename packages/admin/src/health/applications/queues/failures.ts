@@ -1,10 +1,10 @@
 /** The rule for redelivery loops. Retries that end in an acknowledgement are progress, so it asks whether messages get through. */
-import { describeClients, type NamedClient } from "../clients.ts";
-import { type Trouble, toDuration } from "../troubles.ts";
-import { type Periods, toRate } from "./finding.ts";
+import { describeClients, type NamedClient } from "../../clients.ts";
+import { type Trouble, toDuration } from "../../troubles.ts";
+import { type Periods, toRate } from "../finding.ts";
+import { Streak } from "../streak.ts";
 import { explainCause, loopRemedy, mainCause } from "./loops.ts";
 import { depthOf, type Reading, type Symptom } from "./reading.ts";
-import { Streak } from "./streak.ts";
 
 /** A loop shows in at least this many readings. */
 const MIN_READINGS = 3;

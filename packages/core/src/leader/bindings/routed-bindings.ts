@@ -3,7 +3,7 @@
  * is needed. The callers end each change with a barrier.
  */
 import type { Exchange, RoutedBinding, RoutedPlace, Stored } from "@amqp/topology";
-import { type LeaderContext, retryConflicts } from "./context.ts";
+import { type LeaderContext, retryConflicts } from "../context.ts";
 
 export async function addRouted(
   context: LeaderContext,

@@ -5,14 +5,14 @@
 import { clientNameOf, type Inspector, type PublishedKey } from "@amqp/core/ports";
 import { keyMatches } from "@amqp/translator";
 import { OBJECT_COST, Slices } from "@amqp/util";
-import { describeClients, toClient } from "../clients.ts";
-import { nameOf, trouble } from "../troubles.ts";
+import { describeClients, toClient } from "../../clients.ts";
+import { nameOf, trouble } from "../../troubles.ts";
+import { type Finding, type Periods, plural } from "../finding.ts";
+import { groupInSlices } from "../grouping.ts";
+import type { Snapshot } from "../snapshot.ts";
 import { Drought } from "./drought.ts";
-import { type Finding, type Periods, plural } from "./finding.ts";
-import { groupInSlices } from "./grouping.ts";
 import { describeBinding, NameSearch } from "./name-search.ts";
 import { type Routes, routeRemedy } from "./routes.ts";
-import type { Snapshot } from "./snapshot.ts";
 
 const MIN_UNROUTABLE = 3;
 /** After this many periods a key is no longer new, and the weaker signs no longer count. */

@@ -1,7 +1,7 @@
 /** One reading of a queue or Service Bus entity, as the rules get it. */
-import type { NamedClient } from "../clients.ts";
-import type { Trouble } from "../troubles.ts";
-import type { Finding } from "./finding.ts";
+import type { NamedClient } from "../../clients.ts";
+import type { Trouble } from "../../troubles.ts";
+import type { Finding } from "../finding.ts";
 
 /** A consumer with unsettled deliveries. */
 export interface Holder {

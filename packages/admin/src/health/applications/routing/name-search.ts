@@ -2,7 +2,7 @@
 import { keyMatches } from "@amqp/translator";
 import { OBJECT_COST, Slices } from "@amqp/util";
 import leven from "leven";
-import { MAX_NAMED_QUEUES } from "../troubles.ts";
+import { MAX_NAMED_QUEUES } from "../../troubles.ts";
 import { isMisspelling } from "./misspelling.ts";
 import type { Routes } from "./routes.ts";
 

@@ -1,6 +1,6 @@
 /** The rule for a backlog that outgrows its consumers. */
-import { toDuration } from "../troubles.ts";
-import { type Periods, toRate } from "./finding.ts";
+import { toDuration } from "../../troubles.ts";
+import { type Periods, toRate } from "../finding.ts";
 import { depthOf, type Reading, type Symptom } from "./reading.ts";
 
 /** A growing backlog gains at least this many messages, and this part of those that are settled, in each half of the time. */

@@ -1,5 +1,5 @@
 /** Learns the length of the pauses that end well in one queue, such as its jobs or the time between the runs of a batch job. */
-import type { Periods } from "./finding.ts";
+import type { Periods } from "../finding.ts";
 
 const MARGIN = 1.5;
 /** A pause is forgotten if it is not repeated within this many times its length. */

@@ -2,12 +2,12 @@
 
 import { addCounts, type ConnectionReport } from "@amqp/core/ports";
 import { OBJECT_COST, Slices } from "@amqp/util";
-import { toClient } from "../clients.ts";
-import type { Trouble } from "../troubles.ts";
-import { groupInSlices } from "./grouping.ts";
+import { toClient } from "../../clients.ts";
+import type { Trouble } from "../../troubles.ts";
+import { groupInSlices } from "../grouping.ts";
+import type { Roles } from "../roles.ts";
+import type { Snapshot } from "../snapshot.ts";
 import type { Holder, Reading } from "./reading.ts";
-import type { Roles } from "./roles.ts";
-import type { Snapshot } from "./snapshot.ts";
 
 /** Dramatiq's workers hold the messages of such a queue until they are due. */
 const SCHEDULE_NAME = /\.DQ$/;

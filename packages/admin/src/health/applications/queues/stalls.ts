@@ -1,7 +1,7 @@
 /** The rule for consumers that keep messages and make no progress. */
-import { describeClients } from "../clients.ts";
-import { toDuration } from "../troubles.ts";
-import { type Periods, plural } from "./finding.ts";
+import { describeClients } from "../../clients.ts";
+import { toDuration } from "../../troubles.ts";
+import { type Periods, plural } from "../finding.ts";
 import { Habit } from "./habit.ts";
 import { depthOf, type Holder, type Reading, type Symptom } from "./reading.ts";
 

@@ -1,6 +1,6 @@
 /** Explains a redelivery loop, and chooses its remedy by how the deliveries came back and by the type of the queue. */
 import type { ReturnCause } from "@amqp/broker";
-import type { Trouble } from "../troubles.ts";
+import type { Trouble } from "../../troubles.ts";
 import type { Reading } from "./reading.ts";
 
 type Counts = Readonly<Record<string, number>>;

@@ -1,9 +1,9 @@
 /** Applies the rules for waiting work to the readings of one queue or Service Bus entity. It does no I/O. */
-import type { NamedClient } from "../clients.ts";
-import { nameOf, type Trouble, trouble } from "../troubles.ts";
+import type { NamedClient } from "../../clients.ts";
+import { nameOf, type Trouble, trouble } from "../../troubles.ts";
+import type { Finding, Periods } from "../finding.ts";
 import { Absence } from "./absence.ts";
 import { Failures } from "./failures.ts";
-import type { Finding, Periods } from "./finding.ts";
 import { Growth } from "./growth.ts";
 import type { Reading, Symptom } from "./reading.ts";
 import { Stalls } from "./stalls.ts";

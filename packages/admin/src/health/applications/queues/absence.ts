@@ -1,7 +1,7 @@
 /** The rule for messages that wait without a consumer. */
-import { describeClients, type NamedClient } from "../clients.ts";
-import { toDuration } from "../troubles.ts";
-import { type Periods, plural } from "./finding.ts";
+import { describeClients, type NamedClient } from "../../clients.ts";
+import { toDuration } from "../../troubles.ts";
+import { type Periods, plural } from "../finding.ts";
 import { Habit } from "./habit.ts";
 import { depthOf, type Reading, type Symptom } from "./reading.ts";
 

@@ -5,9 +5,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Binding, type Interval, living, type Queue } from "@amqp/topology";
 import { isFault, matches, toFilters, toName } from "@amqp/translator";
-import type { Held } from "../ports/jetstream.ts";
-import { anyAbove } from "../storage/stream-search.ts";
-import { type LeaderContext, queueLock } from "./context.ts";
+import type { Held } from "../../ports/jetstream.ts";
+import { anyAbove } from "../../storage/stream-search.ts";
+import { type LeaderContext, queueLock } from "../context.ts";
 
 /** A binding is examined after this many rounds. A lower value keeps records shorter, and interrupts the queue more often. */
 const ROUNDS_PER_EXAMINATION = 16;
