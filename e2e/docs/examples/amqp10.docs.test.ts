@@ -19,19 +19,22 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-it.each([
+it.for([
   ["amqp10", "js", process.execPath, "example.mjs", ["stored", "1 hello"]],
   ["amqp10", "python", PYTHON, "example.py", ["1 hello"]],
   ["amqp10-subscriptions", "js", process.execPath, "subscription.mjs", ["hello"]],
-])("the example of %s.md in %s sends and receives", async (document, language, program, file, lines) => {
-  if (language === "python" && reason !== undefined) return;
-  const channel = await openChannel();
-  await channel.assertQueue("orders");
-  await channel.assertExchange("news", "topic");
-  const docs = await readFile(new URL(`../../../docs/users/${document}.md`, import.meta.url), "utf8");
-  const example = new RegExp(`\`\`\`${language}\n([\\s\\S]*?)\`\`\``).exec(docs)?.[1] ?? "";
-  const { port } = target();
-  await writeFile(`${folder}/${file}`, example.replace("5672", `${port}`));
-  const { stdout } = await promisify(execFile)(program, [`${folder}/${file}`], { timeout: PATIENCE });
-  expect(stdout.trim().split("\n").sort()).toEqual([...lines].sort());
-});
+] as const)(
+  "the example of %s.md in %s sends and receives",
+  async ([document, language, program, file, lines], { skip }) => {
+    if (language === "python" && reason !== undefined) skip(reason);
+    const channel = await openChannel();
+    await channel.assertQueue("orders");
+    await channel.assertExchange("news", "topic");
+    const docs = await readFile(new URL(`../../../docs/users/${document}.md`, import.meta.url), "utf8");
+    const example = new RegExp(`\`\`\`${language}\n([\\s\\S]*?)\`\`\``).exec(docs)?.[1] ?? "";
+    const { port } = target();
+    await writeFile(`${folder}/${file}`, example.replace("5672", `${port}`));
+    const { stdout } = await promisify(execFile)(program, [`${folder}/${file}`], { timeout: PATIENCE });
+    expect(stdout.trim().split("\n").sort()).toEqual([...lines].sort());
+  },
+);

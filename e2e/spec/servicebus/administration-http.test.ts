@@ -35,6 +35,10 @@ beforeAll(async () => {
   clients.push(["7.9", before as unknown as ServiceBusAdministrationClient]);
 });
 
+it.skipIf(reason !== undefined)("the tests of both versions include the SDK 7.9, which needs a certificate", () => {
+  expect(clients.map(([version]) => version)).toEqual(["7.10", "7.9"]);
+});
+
 const QUEUE: CreateQueueOptions = {
   lockDuration: "PT30S",
   maxDeliveryCount: 3,
