@@ -5,7 +5,7 @@ import { fake } from "../../../../e2e/harness/fake.ts";
 import { UsersAuthenticator } from "../../src/auth/users/authenticator.ts";
 import { readUser } from "../../src/auth/users/user.ts";
 
-const STORED = { ...readUser("stored", { password: "secret" }), permissions: "all" as const };
+const STORED = { formerRights: undefined, ...readUser("stored", { password: "secret" }), permissions: "all" as const };
 
 /** A token is `USER.VHOST.SIGNATURE`. */
 async function read(token: string) {
