@@ -162,7 +162,7 @@ it("an inlet works where queues are streams by default, and ends with its virtua
   await expect.poll(() => take(site.nats, "logs@outlet+all")).toEqual(["line"]);
 
   for (const kind of ["inlet", "shovel"]) {
-    const listed = await runCommand([kind, "list", "--vhost", "logs"], { NATS_URL: site.gateway.natsUrl });
+    const listed = await runCommand([kind, "list", "--json", "--vhost", "logs"], { NATS_URL: site.gateway.natsUrl });
     expect(JSON.parse(listed.out)).toMatchObject([{ vhost: "logs", name: "in" }]);
   }
   expect((await site.http.ask("DELETE", "vhosts/logs")).status).toBe(204);

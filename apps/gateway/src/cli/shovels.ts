@@ -1,6 +1,5 @@
 /** `amqp-gateway shovel`: the dynamic shovels of the RabbitMQ profile. The gateways run them. */
 import { readFileSync } from "node:fs";
-import process from "node:process";
 import {
   describeEnds,
   findShovel,
@@ -48,10 +47,10 @@ export function addShovels(line: Command, machine: Machine, examples: (line: str
   addPlace(
     add("list", "print the shovels of all virtual hosts or of one, with their state", "list").option(
       "--json",
-      "print JSON, the default in a pipe",
+      "print JSON",
     ),
     { coversAll: true },
-  ).action(({ json = !process.stdout.isTTY }: { readonly json?: boolean }, command: Command) =>
+  ).action(({ json }: { readonly json?: true }, command: Command) =>
     onRoot(command, async (root) => {
       const chosen = chosenVhost(command);
       const states = (await shovelStates(root)).filter(({ vhost }) => chosen === undefined || vhost === chosen);
