@@ -131,6 +131,24 @@ it("a revoked default user cannot log in with its certificate, and returns with 
   expect(await httpOf(third, "admin:two").get("users")).toMatchObject([{ limits: { "max-connections": 9 } }]);
 });
 
+it("an import of the broker's own export leaves a revoked default user's rights alone", async () => {
+  const restricted = `${admin("one")}default_permissions.configure = ^x\n`;
+  const start = restarter();
+  await start(restricted);
+  const http = httpOf(await start("", { AMQP_USER: "ops:pw" }), "ops:pw");
+  expect((await http.ask("POST", "definitions", await http.get("definitions"))).status).toBeLessThan(300);
+  expect(await admitted(await start(restricted), "ops:pw", "admin:one")).toEqual(["admin:one"]);
+});
+
+it("the removal of a revoked default user's permission is answered as done, and lasts", async () => {
+  const restricted = `${admin("one")}default_permissions.configure = ^x\n`;
+  const start = restarter();
+  await start(restricted);
+  const http = httpOf(await start("", { AMQP_USER: "ops:pw" }), "ops:pw");
+  expect((await http.ask("DELETE", "permissions/%2F/admin")).status).toBe(204);
+  expect(await httpOf(await start(restricted), "admin:one").get("permissions")).toEqual([]);
+});
+
 it("two gateways that start at once rename it once", async () => {
   const env = { NATS_URL: (await startNats()).url };
   const first = await bootGateway(inImage(admin("one"), { env }));
