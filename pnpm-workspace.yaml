@@ -3,7 +3,12 @@ packages:
   - apps/*
   - bench
   - e2e
+  - e2e/harness
   - examples
+
+# Every package's tests use the harness, which starts the gateway. A dependency on it would therefore be a cycle.
+publicHoistPattern:
+  - "@amqp/harness"
 
 # No dependency may run an install script; `pnpm install` fails when one wants to.
 strictDepBuilds: true

@@ -1,9 +1,10 @@
 /** Installs the workspace's packages from the lockfile, and builds them in dependency order. */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { root, step } from "./child.mjs";
 import { fingerprint, stamp, stamped, unstamp } from "./stamp.mjs";
 
 const stampFile = new URL("node_modules/.stamp", root);
+const installedLockFile = new URL("node_modules/.pnpm/lock.yaml", root);
 const buildStamp = new URL("node_modules/.build-stamp", root);
 const bundleStamp = new URL("node_modules/.bundle-stamp", root);
 
@@ -32,13 +33,18 @@ export const LAYERS = ["util", "core", "protocols", "servicebus", "embedded-nats
  * @param {string[]} filter
  */
 export async function installPackages(env, filter = []) {
-  const tools = ["bench/", "e2e/", "examples/"].map((path) => new URL(path, root));
+  const tools = ["bench/", "e2e/", "e2e/harness/", "examples/"].map((path) => new URL(path, root));
   const members = [root, ...tools, CONSOLE, ...packageFolders()];
   const manifests = members.map((folder) => new URL("package.json", folder));
   const settings = ["pnpm-lock.yaml", "pnpm-workspace.yaml"].map((name) => new URL(name, root));
   const value = fingerprint([...settings, ...manifests], ...members, ...filter);
   const isRuntime = filter === RUNTIME;
   const expected = isRuntime ? [CONSOLE, new URL("apps/gateway/", root)] : members.filter(wantsModules);
+  // pnpm links the test harness only when it installs something, so it must forget an installation that lacks the link.
+  if (filter.length === 0 && !existsSync(new URL("node_modules/@amqp/harness", root))) {
+    rmSync(installedLockFile, { force: true });
+    unstamp(stampFile);
+  }
   const isCurrent = stamped(stampFile, value) || isFullyInstalled();
   if (isCurrent && expected.every((folder) => existsSync(new URL("node_modules", folder)))) return;
   unstamp(stampFile);
@@ -51,8 +57,10 @@ export async function installPackages(env, filter = []) {
 
 /** Whether pnpm has installed all of the lockfile, as a user's own `pnpm install` does. It keeps a copy with the installed parts. */
 function isFullyInstalled() {
-  const installed = new URL("node_modules/.pnpm/lock.yaml", root);
-  return existsSync(installed) && readFileSync(installed).equals(readFileSync(new URL("pnpm-lock.yaml", root)));
+  return (
+    existsSync(installedLockFile) &&
+    readFileSync(installedLockFile).equals(readFileSync(new URL("pnpm-lock.yaml", root)))
+  );
 }
 
 /**

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type ConnectionOptions, connect, type NatsConnection } from "@nats-io/transport-node";
-import { documented } from "../security/documented.ts";
+import { documented } from "./documented.ts";
 import { type NatsServer, startNats } from "./nats-server.ts";
 import { temporaryFolder } from "./owned.ts";
 

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { type LinkCut, Network, type Partition } from "../faults/cluster/network.ts";
 import { freePorts } from "./free-ports.ts";
+import { type LinkCut, Network, type Partition } from "./network.ts";
 import { endProcess, exited, own, removeFolder, temporaryFolder } from "./owned.ts";
 import { PATIENCE } from "./patience.ts";
 

@@ -10,6 +10,7 @@ import { type ChannelModel, type ConfirmChannel, connect, credentials } from "am
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startRabbitMqWith } from "../clients/rabbitmq/rabbitmq.ts";
 import { channelOf, closing, login, publish } from "../harness/amqplib/logins.ts";
+import { Authority, pem } from "../harness/authority.ts";
 import { bootGateway } from "../harness/booted.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { isFullRun } from "../harness/full-run.ts";
@@ -19,7 +20,6 @@ import { until } from "../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../harness/rhea/links.ts";
 import { openManagement } from "../harness/rhea/management-links.ts";
 import { AmqpSocket } from "../harness/socket.ts";
-import { Authority, pem } from "./authority.ts";
 
 const KEYS = generateKeyPairSync("rsa", { modulusLength: 2048 });
 const JSON_TYPE = { "content-type": "application/json" };

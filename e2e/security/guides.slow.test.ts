@@ -10,10 +10,10 @@ import { connect, credentials } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { KeyServer, type Signing, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
 import { channelOf, closing, login } from "../harness/amqplib/logins.ts";
+import { Authority, type Pair, pem } from "../harness/authority.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { Http, managementUrl } from "../harness/http.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
-import { Authority, type Pair, pem } from "./authority.ts";
 import * as probe from "./door-probes.ts";
 
 let root: Authority;

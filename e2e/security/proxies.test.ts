@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { type ChannelModel, connect } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
+import { Authority, missingOpenssl } from "../harness/authority.ts";
 import { type BootedGateway, bootGateway } from "../harness/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { needs } from "../harness/platform.ts";
 import { startProxy } from "../harness/proxy.ts";
 import { missingHaproxy, startHaproxy } from "../operations/deployment/haproxy.ts";
-import { Authority, missingOpenssl } from "./authority.ts";
 
 afterAll(releaseAll);
 

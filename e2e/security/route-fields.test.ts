@@ -2,9 +2,9 @@
 import { connect } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { bootGateway } from "../harness/booted.ts";
+import { DIAGNOSTIC_ROUTES, MANAGEMENT_ROUTES } from "../harness/door-routes.ts";
 import { Http, managementUrl } from "../harness/http.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { DIAGNOSTIC_ROUTES, MANAGEMENT_ROUTES } from "./door-routes.ts";
 
 const SECRETS = { "routing key": "hidden-key", "message id": "hidden-id", "client name": "hidden-client" };
 

@@ -10,12 +10,12 @@ import { promisify } from "node:util";
 import { PROTOCOL_HEADER } from "@amqp/codec";
 import amqplib from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
+import { Authority, missingOpenssl, type Pair } from "../harness/authority.ts";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../harness/booted.ts";
 import { startGateway } from "../harness/gateway.ts";
 import { ownTime } from "../harness/own-time.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
-import { Authority, missingOpenssl, type Pair } from "./authority.ts";
 
 afterAll(releaseAll);
 

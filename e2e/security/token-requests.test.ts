@@ -5,11 +5,11 @@ import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
+import { Authority } from "../harness/authority.ts";
 import { bootGateway } from "../harness/booted.ts";
+import { TOKEN_ROUTE } from "../harness/door-routes.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { Authority } from "./authority.ts";
-import { TOKEN_ROUTE } from "./door-routes.ts";
 
 const CODE = "grant_type=authorization_code&code=c&code_verifier=v&redirect_uri=r";
 const REFRESH = "grant_type=refresh_token&refresh_token=t&scope=openid";

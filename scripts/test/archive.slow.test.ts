@@ -16,11 +16,11 @@ import { createRequire } from "node:module";
 import { basename, delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { own, releaseAll, temporaryFolder } from "@amqp/harness/owned.ts";
+import { missing } from "@amqp/harness/script.ts";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { GO, GO_ENV, missingGo } from "../../e2e/clients/go/go.ts";
 import { folderFrom, missingRecipeLibraries } from "../../e2e/clients/recipes/recipes.ts";
-import { own, releaseAll, temporaryFolder } from "../../e2e/harness/owned.ts";
-import { missing } from "../../e2e/harness/script.ts";
 import { output, root } from "../child.mjs";
 import { productionPackages } from "./production-packages.ts";
 

@@ -2,8 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { expect, it } from "vitest";
-import { temporaryFolder } from "../../e2e/harness/owned.ts";
 
 function lint(lines: readonly string[]) {
   const cwd = temporaryFolder("casts");

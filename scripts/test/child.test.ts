@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { needs } from "@amqp/harness/platform.ts";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { needs } from "../../e2e/harness/platform.ts";
 
 const root = new URL("../../", import.meta.url);
 const child = new URL("scripts/child.mjs", root).href;

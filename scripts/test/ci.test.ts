@@ -2,10 +2,10 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { temporaryFolder } from "../../e2e/harness/owned.ts";
-import { needs } from "../../e2e/harness/platform.ts";
 import { root } from "../child.mjs";
 import { type Costs, readCosts, recordCosts } from "../costs.ts";
 import { type Candidates, filtersFor, selectFiles } from "../quick.ts";

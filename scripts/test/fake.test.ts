@@ -1,6 +1,7 @@
 // The helper that builds typed fakes: which mistakes fail a test.
+
+import { checkFakes, fake, type Parts, quietLog, real } from "@amqp/harness/fake.ts";
 import { expect, expectTypeOf, it } from "vitest";
-import { checkFakes, fake, type Parts, quietLog, real } from "../../e2e/harness/fake.ts";
 
 interface Store {
   readonly name: string;

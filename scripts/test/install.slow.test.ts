@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { isFullRun, takePackagingTurns } from "@amqp/harness/full-run.ts";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { isFullRun, takePackagingTurns } from "../../e2e/harness/full-run.ts";
 import { output, root, run } from "../child.mjs";
 
 // Each test installs the build tools and builds all packages.

@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { needs } from "@amqp/harness/platform.ts";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { needs } from "../../e2e/harness/platform.ts";
 import { root } from "../child.mjs";
 
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "amqp-prepare-")));

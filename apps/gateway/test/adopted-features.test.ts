@@ -1,8 +1,8 @@
 // Decides whether a start without Service Bus settings serves the stored entities.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { Requests } from "@amqp/jetstream/internal";
 import { afterEach, expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { withStoredFeatures } from "../src/boot/features.ts";
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,12 +1,12 @@
 // A failed assertion ends only its connection or queue owner. These tests damage the state of a gateway in their own process.
 
+import { drain } from "@amqp/harness/amqplib/drain.ts";
+import { closeBooks, leftByClients } from "@amqp/harness/books.ts";
+import { bootGateway } from "@amqp/harness/booted.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { Count, takeFailedAssertions } from "@amqp/util";
 import { connect, type GetMessage } from "amqplib";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { drain } from "../../../e2e/harness/amqplib/drain.ts";
-import { closeBooks, leftByClients } from "../../../e2e/harness/books.ts";
-import { bootGateway } from "../../../e2e/harness/booted.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { Ledger } from "../../../packages/core/src/queue/state/ledger.ts";
 import { Quota } from "../../../packages/protocols/src/server/quota.ts";
 

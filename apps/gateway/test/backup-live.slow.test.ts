@@ -4,15 +4,15 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { SnapshotApi } from "@amqp/admin";
 import { backUp, type Job, restore, verifyArchive } from "@amqp/admin/commands";
+import { drain } from "@amqp/harness/amqplib/drain.ts";
+import { type Gateway, startGateway } from "@amqp/harness/gateway.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { releaseAll, temporaryFolder } from "@amqp/harness/owned.ts";
+import { PATIENCE, until } from "@amqp/harness/patience.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect, headers } from "@nats-io/transport-node";
 import amqp, { type ConfirmChannel } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { drain } from "../../../e2e/harness/amqplib/drain.ts";
-import { type Gateway, startGateway } from "../../../e2e/harness/gateway.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 
 afterAll(releaseAll);
 

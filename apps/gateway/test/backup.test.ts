@@ -2,15 +2,15 @@
 import { join } from "node:path";
 import { SnapshotApi } from "@amqp/admin";
 import { backUp, checkTarget, type Job, restore, verifyArchive } from "@amqp/admin/commands";
+import { bootGateway } from "@amqp/harness/booted.ts";
+import { failToStart } from "@amqp/harness/gateway.ts";
+import { Http, managementUrl } from "@amqp/harness/http.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { releaseAll, temporaryFolder } from "@amqp/harness/owned.ts";
 import { streamNames } from "@amqp/jetstream";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { bootGateway } from "../../../e2e/harness/booted.ts";
-import { failToStart } from "../../../e2e/harness/gateway.ts";
-import { Http, managementUrl } from "../../../e2e/harness/http.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { releaseAll, temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { checkNats } from "../src/nats/check.ts";
 
 const folder = temporaryFolder("backup");

@@ -1,12 +1,12 @@
 // Commands refuse a backup or restore that would miss its data, and keep exported secrets private.
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { Command } from "commander";
 import { expect, it } from "vitest";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { needs } from "../../../e2e/harness/platform.ts";
 import { writeManifest } from "../../../packages/admin/src/backup/archive.ts";
 import { addBackup } from "../src/cli/backup.ts";
 import { writePrivateFile } from "../src/cli/private-file.ts";

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
+import { fake } from "@amqp/harness/fake.ts";
 import { describe, expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { healthOptions } from "../src/boot/health.ts";
 import { parseConfig } from "../src/config/parse.ts";
 import { SETTINGS } from "../src/config/settings/settings.ts";

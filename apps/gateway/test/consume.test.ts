@@ -1,8 +1,8 @@
 // The consume command acknowledges a message only after it has written the message to its output.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { Management } from "../../../packages/protocols/src/management/management.ts";
 import { consume } from "../src/cli/messages.ts";
 

@@ -1,13 +1,13 @@
 // The troubles that rest on counters, whose tests reach inside the gateway. The others are in e2e/operations/monitoring/remedies.slow.test.ts.
 
+import { channelOf, login, publish } from "@amqp/harness/amqplib/logins.ts";
+import { bootGateway } from "@amqp/harness/booted.ts";
+import { checkLogged } from "@amqp/harness/fake.ts";
+import { Http, managementUrl } from "@amqp/harness/http.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { releaseAll } from "@amqp/harness/owned.ts";
 import { TaskStatus } from "@amqp/jetstream/util";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
-import { channelOf, login, publish } from "../../../e2e/harness/amqplib/logins.ts";
-import { bootGateway } from "../../../e2e/harness/booted.ts";
-import { checkLogged } from "../../../e2e/harness/fake.ts";
-import { Http, managementUrl } from "../../../e2e/harness/http.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { releaseAll } from "../../../e2e/harness/owned.ts";
 import { Rise } from "../../../packages/admin/src/health/rise.ts";
 
 afterAll(releaseAll);

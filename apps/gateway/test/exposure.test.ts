@@ -1,8 +1,8 @@
 /** Who may connect, where, and by what: what is refused and what is warned of. */
 
 import { resolve } from "node:path";
+import { fake } from "@amqp/harness/fake.ts";
 import { describe, expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { withRequiredLogins } from "../src/boot/history.ts";
 import { config, error } from "./parsed.ts";
 

@@ -1,8 +1,9 @@
 /** A gateway in this process, whose state tests prepare and read through the management API. */
+
+import { type BootedGateway, bootGateway } from "@amqp/harness/booted.ts";
+import { Http, managementUrl } from "@amqp/harness/http.ts";
 import { type Channel, connect } from "amqplib";
 import { expect, onTestFinished } from "vitest";
-import { type BootedGateway, bootGateway } from "../../../e2e/harness/booted.ts";
-import { Http, managementUrl } from "../../../e2e/harness/http.ts";
 import type { Env } from "./parsed.ts";
 
 export const ALL_RIGHTS = { configure: ".*", write: ".*", read: ".*" } as const;

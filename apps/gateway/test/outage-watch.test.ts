@@ -1,8 +1,8 @@
 // Whether an outage lasts while the broker's own check passes, as it does on a surviving leader without a quorum.
 import { once } from "node:events";
 import { createServer } from "node:net";
+import { freePort } from "@amqp/harness/free-ports.ts";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { freePort } from "../../../e2e/harness/free-ports.ts";
 import { OutageWatch } from "../../../packages/admin/src/health/outage.ts";
 import { probeServers } from "../src/nats/reachability.ts";
 

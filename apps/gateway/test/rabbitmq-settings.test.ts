@@ -3,8 +3,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
 import { matchesPassword } from "@amqp/broker/internal";
+import { etcRabbitMq } from "@amqp/harness/etc-rabbitmq.ts";
 import { expect, it } from "vitest";
-import { etcRabbitMq } from "../../../e2e/harness/etc-rabbitmq.ts";
 import { noteRisks } from "../src/boot/check.ts";
 import { showConfig } from "../src/cli/config.ts";
 import { withRabbitMqSettings } from "../src/config/rabbitmq/rabbitmq.ts";

@@ -1,7 +1,7 @@
 /** No command, flag, variable, configuration key or management route of a release disappears. */
 import { devNull } from "node:os";
+import { listCommands, RELEASES, recorded } from "@amqp/harness/releases.ts";
 import { describe, expect, it } from "vitest";
-import { listCommands, RELEASES, recorded } from "../../../e2e/operations/releases/releases.ts";
 import { findRoute } from "../../../packages/admin/src/http/management/routes/routes.ts";
 import { program } from "../src/cli/program.ts";
 import { gatherSettings, parseConfigFile } from "../src/config/sources/gather.ts";

@@ -7,7 +7,7 @@
 // queues, and which of their returns count as failures). The programs also avoid the differences that
 // docs/reference/differences.md lists.
 import type { Options } from "amqplib";
-import { type Random, randomOf } from "../../random/torture/random.ts";
+import { type Random, randomOf } from "../../harness/random.ts";
 import type { Message, Step } from "./steps.ts";
 
 export const RETRY = "retry";

@@ -5,8 +5,8 @@ import type { ConfirmChannel } from "amqplib";
 import type { EventContext } from "rhea";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { Http } from "../../harness/http.ts";
+import { randomOf } from "../../harness/random.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
-import { randomOf } from "../../random/torture/random.ts";
 
 /** A broker with the administrator guest. */
 export interface Broker {

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, it } from "vitest";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { IDENTITY_ROUTE } from "../../harness/door-routes.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { IDENTITY_ROUTE } from "../../security/door-routes.ts";
 
 const ENV = { AMQP_SERVICEBUS_DEVELOPMENT_IDENTITY: "1", AMQP_TLS_PORT: "0", AMQP_SERVICEBUS_ADMIN_PORT: "none" };
 const PROGRAM = `

@@ -4,9 +4,9 @@ import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { isFullRun } from "../../harness/full-run.ts";
+import { type Copy, checkConservation } from "../../harness/laws/conservation.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { runCommand } from "../../operations/cli/run.ts";
-import { type Copy, checkConservation } from "../../random/torture/laws/conservation.ts";
 import { openSite, type Site, take } from "./site.ts";
 
 const FIRST_SEED = Number(process.env.AMQP_PROPERTY_SEED ?? 1);

@@ -8,8 +8,8 @@ import { DocumentedNats } from "../../harness/documented-nats.ts";
 import { isFullRun } from "../../harness/full-run.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
+import { type Random, randomOf } from "../../harness/random.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { type Random, randomOf } from "../../random/torture/random.ts";
 import { numbered, openSite, PROFILES, type Profile, type Site, take, takeMessages } from "./site.ts";
 
 const FIRST_SEED = Number(process.env.AMQP_PROPERTY_SEED ?? 1);

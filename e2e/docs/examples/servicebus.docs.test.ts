@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, afterEach, beforeEach, expect, it } from "vitest";
+import { Authority, missingOpenssl } from "../../harness/authority.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { Authority, missingOpenssl } from "../../security/authority.ts";
 
 const reason = missingOpenssl();
 let folder: string;

@@ -7,10 +7,10 @@ import { freePort } from "../../harness/free-ports.ts";
 import { sample } from "../../harness/full-run.ts";
 import { startGateway } from "../../harness/gateway.ts";
 import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { PARTITIONS } from "../../harness/network.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
-import { PARTITIONS } from "../cluster/network.ts";
 import { Pulse } from "./pulse.ts";
 import { PROTOCOLS, runScenario } from "./scenario.ts";
 

@@ -5,6 +5,7 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
+import { documented } from "../../harness/documented.ts";
 import { app, DocumentedNats } from "../../harness/documented-nats.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { startBehindLeaf } from "../../harness/leaf.ts";
@@ -15,7 +16,6 @@ import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { documented } from "../../security/documented.ts";
 import { runScenario, type ScenarioLogin } from "../environments/scenario.ts";
 import { burst, channelOn, GUEST, gateway, logOf, server } from "../environments/site.ts";
 

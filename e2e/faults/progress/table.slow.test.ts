@@ -2,7 +2,7 @@
 // number of further rounds. The table measures a wait by the messages that the background completes meanwhile, not by the clock.
 import { expect, it } from "vitest";
 import { isFullRun, SAMPLE, sample } from "../../harness/full-run.ts";
-import { randomOf } from "../../random/torture/random.ts";
+import { randomOf } from "../../harness/random.ts";
 import { BACKGROUNDS, type Background, PREFETCH, QUEUES } from "./backgrounds.ts";
 import { OPERATIONS, type Operation, QUIET, type Run } from "./operations.ts";
 import { openSite, type Settings, type Site } from "./site.ts";

@@ -6,13 +6,13 @@ import { type RequestOptions, request } from "node:https";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
 import { afterAll, describe, expect, it } from "vitest";
+import { Authority, missingOpenssl, type Pair } from "../../harness/authority.ts";
 import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { own, releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../harness/script.ts";
-import { Authority, missingOpenssl, type Pair } from "../../security/authority.ts";
 import { launchBrowser, logIn, withoutBrowser } from "./browser.ts";
 
 const NGINX = "/usr/sbin/nginx";

@@ -3,8 +3,8 @@ import { Validator } from "@seriousme/openapi-schema-validator";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { beforeAll, expect, it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";
+import { MANAGEMENT_ROUTES } from "../../harness/door-routes.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
-import { MANAGEMENT_ROUTES } from "../../security/door-routes.ts";
 
 let http: Http;
 beforeAll(async () => {

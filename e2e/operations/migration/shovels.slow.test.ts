@@ -3,13 +3,13 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EXACT_PROPERTIES, nextExact, publishExact } from "../../clients/rabbitmq/exact-message.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
+import { Authority, missingOpenssl } from "../../harness/authority.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
 import { startNats } from "../../harness/nats-server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { Authority, missingOpenssl } from "../../security/authority.ts";
 import { start } from "../cli/run.ts";
 
 const GUEST = { user: "guest", password: "guest" };

@@ -4,9 +4,9 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { ApiNames } from "../../../scripts/api-names.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { startGateway } from "../../harness/gateway.ts";
+import { FOLDER, RELEASES, recorded } from "../../harness/releases.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { serviceBusEnv } from "./contents.ts";
-import { FOLDER, RELEASES, recorded } from "./releases.ts";
 
 let api: ApiNames;
 beforeAll(() => {

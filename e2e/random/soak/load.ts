@@ -2,8 +2,8 @@
 // go with auto-delete queues and bindings, and connections that open and end in every way.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FieldsInput, FieldsOf, MethodName } from "@amqp/codec";
+import type { Random } from "../../harness/random.ts";
 import { Peer, type PeerListener } from "../torture/actors/peer.ts";
-import type { Random } from "../torture/random.ts";
 
 /** What the load needs to know of the fleet. */
 export interface Site {

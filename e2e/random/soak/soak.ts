@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../harness/free-ports.ts";
 import { startNats } from "../../harness/nats-server.ts";
+import { randomOf } from "../../harness/random.ts";
 import { oneServer } from "../torture/faults/nats.ts";
 import { Processes } from "../torture/faults/processes.ts";
-import { randomOf } from "../torture/random.ts";
 import { caller, clear, prepare, RPC, type Site, STEADY, server, steady, subscriber, type Work } from "./load.ts";
 import { type Counts, count, look, type Memory, residentMemory, slope } from "./watch.ts";
 

@@ -1,5 +1,5 @@
 // The work that a run must contain for its verdict to mean anything.
-import type { History } from "./history.ts";
+import type { History } from "../../harness/laws/history.ts";
 import type { Setup } from "./setup.ts";
 
 const MIN_CONFIRMS_PER_SECOND = 20;

@@ -2,12 +2,12 @@
 import { openBucket } from "@amqp/topology";
 import { outliveMarkers, rollBlock } from "../../harness/aged-bucket.ts";
 import { Http, managementUrl } from "../../harness/http.ts";
+import type { Violation } from "../../harness/laws/violation.ts";
 import type { NatsClient } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
+import type { Random } from "../../harness/random.ts";
 import { type Answer, Peer } from "./actors/peer.ts";
 import type { Processes } from "./faults/processes.ts";
-import type { Violation } from "./laws/violation.ts";
-import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
 
 /** The name of the deleted user, queue and exchange, and the key of the deleted binding. */

@@ -4,8 +4,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { openBucket } from "@amqp/topology";
 import { JetStreamApiCodes } from "@nats-io/jetstream";
+import { type Leftovers, now } from "../../harness/laws/history.ts";
 import type { NatsClient } from "../../harness/nats-client.ts";
 import { until } from "../../harness/patience.ts";
+import type { Random } from "../../harness/random.ts";
 import type { Peer } from "./actors/peer.ts";
 import { idOf } from "./actors/publisher.ts";
 import { insistent } from "./actors/reader.ts";
@@ -13,9 +15,7 @@ import { deleteExchange, deleteQueue } from "./actors/topologist.ts";
 import { UNCONFIRMED_QUEUE } from "./actors/unconfirmed.ts";
 import { DELETED, UNBOUND } from "./deletions.ts";
 import type { Processes } from "./faults/processes.ts";
-import { type Leftovers, now } from "./history.ts";
 import { NEIGHBOUR } from "./namespaces.ts";
-import type { Random } from "./random.ts";
 import { RELAYED_QUEUES, relayOf } from "./relays.ts";
 import { EXCHANGES, MAX_PRIORITY, PRIORITY_QUEUES, QUEUES, type World } from "./world.ts";
 

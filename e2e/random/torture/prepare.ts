@@ -1,11 +1,11 @@
 // Declares a run's topology and fills its parked queues: at the start, and again after a storage fault, as applications do.
 import { setTimeout as sleep } from "node:timers/promises";
+import { now, type Operation, type Publish } from "../../harness/laws/history.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
+import type { Random } from "../../harness/random.ts";
 import type { Answer, Peer } from "./actors/peer.ts";
 import { bodyOf, confirmsTo } from "./actors/publisher.ts";
 import { bindQueue, declareExchange, declareQueue } from "./actors/topologist.ts";
-import { now, type Operation, type Publish } from "./history.ts";
-import type { Random } from "./random.ts";
 import { CHURNED_EXCHANGE, CHURNED_QUEUES, EXCHANGES, QUEUES, type World } from "./world.ts";
 
 const BACKLOG_MESSAGES = 3;

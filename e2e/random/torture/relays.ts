@@ -1,8 +1,8 @@
 // Under the RabbitMQ profile some bindings lead through an exchange of the queue's own, as in MassTransit. The history records them
 // as bindings of the queue, so every law applies: a lost, stray or second copy breaks one.
 
+import type { Operation } from "../../harness/laws/history.ts";
 import type { Answer, Peer } from "./actors/peer.ts";
-import type { Operation } from "./history.ts";
 import { CHURNED_QUEUES, QUEUES, type World } from "./world.ts";
 
 type Binding = Pick<Operation, "queue" | "exchange" | "key">;

@@ -1,7 +1,12 @@
 // One torture run from beginning to end: processes, actors, faults, drain, verdict.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { check, explain } from "../../harness/laws/check.ts";
+import { type History, now } from "../../harness/laws/history.ts";
+import { nothingStalls } from "../../harness/laws/stalls.ts";
+import type { Violation } from "../../harness/laws/violation.ts";
 import { openNats } from "../../harness/nats-client.ts";
+import { type Random, randomOf } from "../../harness/random.ts";
 import { consumer10, publisher10 } from "./actors/actors10.ts";
 import { bulkClient } from "./actors/bulk-client.ts";
 import { consumer } from "./actors/consumer.ts";
@@ -23,13 +28,8 @@ import { startNatsProcesses } from "./faults/nats.ts";
 import { Processes } from "./faults/processes.ts";
 import { argumentsOf, playSchedule, type RunOptions } from "./faults/schedule.ts";
 import { createStorage } from "./faults/storage.ts";
-import { type History, now } from "./history.ts";
-import { check, explain } from "./laws/check.ts";
-import { nothingStalls } from "./laws/stalls.ts";
-import type { Violation } from "./laws/violation.ts";
 import { createNamespace, withOwnStream } from "./namespaces.ts";
 import { prepare } from "./prepare.ts";
-import { type Random, randomOf } from "./random.ts";
 import { DIMENSIONS, describeSetup, drawSetup } from "./setup.ts";
 import { PATIENCE, PATIENCE_OF_THREE, PURGED_QUEUES, World } from "./world.ts";
 

@@ -1,9 +1,9 @@
 // What the actors of a torture run share: names, the history they write, where the gateways are, and when to stop.
 import { setTimeout as sleep } from "node:timers/promises";
+import { emptyHistory, type History, now, type Operation, type OperationKind } from "../../harness/laws/history.ts";
+import type { Random } from "../../harness/random.ts";
 import { type Answer, Peer, type PeerListener } from "./actors/peer.ts";
-import { emptyHistory, type History, now, type Operation, type OperationKind } from "./history.ts";
 import type { Namespace } from "./namespaces.ts";
-import type { Random } from "./random.ts";
 import type { Setup } from "./setup.ts";
 
 /** Name → kind. The last one comes and goes. */

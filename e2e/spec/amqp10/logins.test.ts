@@ -12,6 +12,7 @@ import {
   token,
 } from "../../../packages/protocols/test/auth/issuer.ts";
 import { login } from "../../harness/amqplib/logins.ts";
+import { Authority, missingOpenssl } from "../../harness/authority.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
 import { startGateway } from "../../harness/gateway.ts";
@@ -20,7 +21,6 @@ import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, refusedOpen, send } from "../../harness/rhea/links.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { Authority, missingOpenssl } from "../../security/authority.ts";
 
 let nats: NatsServer;
 let key: Signing;

@@ -4,11 +4,11 @@ import { AMQPWebSocketClient } from "@cloudamqp/amqp-client/amqp-websocket-clien
 import { create_container } from "rhea";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { WebSocket as WebSocketOfNode } from "ws";
+import { Authority, missingOpenssl } from "../../harness/authority.ts";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
 import { connect, entityFile } from "../../harness/servicebus/namespace.ts";
-import { Authority, missingOpenssl } from "../../security/authority.ts";
 
 afterAll(releaseAll);
 

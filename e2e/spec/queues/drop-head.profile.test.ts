@@ -7,9 +7,9 @@ import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { until } from "../../harness/patience.ts";
+import { randomOf } from "../../harness/random.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
-import { randomOf } from "../../random/torture/random.ts";
 
 const { gateway, open, http } = twoGateways(bootGateway);
 

@@ -5,9 +5,9 @@ import { channelOf } from "../../harness/amqplib/logins.ts";
 import { byPriority, consume, drained, mixed, publish, texts } from "../../harness/amqplib/priorities.ts";
 import { bootGateway } from "../../harness/booted.ts";
 import { openNats } from "../../harness/nats-client.ts";
+import { randomOf } from "../../harness/random.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { twoGateways } from "../../harness/two-gateways.ts";
-import { randomOf } from "../../random/torture/random.ts";
 
 const { gateway, connect, open, http } = twoGateways(bootGateway);
 const QUORUM = { arguments: { "x-queue-type": "quorum" } };

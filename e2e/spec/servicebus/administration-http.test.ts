@@ -11,9 +11,9 @@ import {
 } from "@azure/service-bus";
 import { ServiceBusAdministrationClient as Before } from "service-bus-7.9";
 import { beforeAll, describe, expect, it } from "vitest";
+import { Authority, missingOpenssl } from "../../harness/authority.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
-import { Authority, missingOpenssl } from "../../security/authority.ts";
 
 const reason = missingOpenssl();
 const clients: [version: string, client: ServiceBusAdministrationClient][] = [];

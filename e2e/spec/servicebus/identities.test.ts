@@ -9,12 +9,12 @@ import { encodeMessage } from "@amqp/codec10";
 import type { Sender } from "@amqp/engine10";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, now, type Signing, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
+import { Authority, missingOpenssl } from "../../harness/authority.ts";
 import { refusalToBoot } from "../../harness/booted.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { Authority, missingOpenssl } from "../../security/authority.ts";
 
 const SHOP = "7d3a4c1e-0000-4000-8000-5a1b2c3d4e5f";
 

@@ -2,11 +2,11 @@
 
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { fake } from "@amqp/harness/fake.ts";
+import { openNats } from "@amqp/harness/nats-client.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
-import { openNats } from "../../../e2e/harness/nats-client.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { verifyArchive } from "../src/backup/archive.ts";
 import { backUp } from "../src/backup/backup.ts";
 import { type Job, OWNER_BUCKET, OWNER_STREAM, POLL_INTERVAL_MS } from "../src/backup/job.ts";

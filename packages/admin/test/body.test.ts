@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
+import { PATIENCE } from "@amqp/harness/patience.ts";
 import { expect, it, onTestFinished } from "vitest";
-import { PATIENCE } from "../../../e2e/harness/patience.ts";
 import { readBytes } from "../src/http/body.ts";
 
 it("a client that reads the answer only after its upload can finish an oversized, chunked body", async () => {

@@ -1,7 +1,7 @@
 // A virtual host can be deleted between the opening of all virtual hosts and the read of its part of a list.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { ofEach } from "../src/http/management/reports/reports.ts";
 import type { Session } from "../src/http/management/sessions.ts";
 

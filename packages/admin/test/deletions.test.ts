@@ -1,8 +1,9 @@
 // A deletion over HTTP keeps its conditions, and spares what is protected or belongs to others.
+
+import { fake } from "@amqp/harness/fake.ts";
 import type { User } from "@amqp/protocols";
 import * as v from "valibot";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { findRoute } from "../src/http/management/routes/routes.ts";
 
 it.for([

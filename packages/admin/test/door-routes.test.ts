@@ -1,6 +1,7 @@
 /** Every HTTP route has a row in the table that e2e/security/doors.slow.test.ts tries. */
+
+import { MANAGEMENT_ROUTES, PAGE_FILES, type SERVICE_BUS_ROUTES } from "@amqp/harness/door-routes.ts";
 import { expect, expectTypeOf, it } from "vitest";
-import { MANAGEMENT_ROUTES, PAGE_FILES, type SERVICE_BUS_ROUTES } from "../../../e2e/security/door-routes.ts";
 import { FILES } from "../src/http/management/page.ts";
 import { route } from "../src/http/management/route.ts";
 import { ROUTE_NAMES } from "../src/http/management/routes/routes.ts";

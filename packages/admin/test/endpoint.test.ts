@@ -1,8 +1,8 @@
 // A shovel acknowledges only confirmed messages, and leaves no consumer behind.
 
 import { EventEmitter } from "node:events";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { localEndpoint } from "../src/shovels/endpoint.ts";
 import { RemoteEndpoint } from "../src/shovels/remote.ts";
 

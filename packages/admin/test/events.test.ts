@@ -1,8 +1,8 @@
 // The definitions of shovels for events, and the id that an inlet adds.
 import { decodeProperties, NO_PROPERTIES } from "@amqp/codec";
+import { fake, quietLog } from "@amqp/harness/fake.ts";
 import type { DeliveryReceiver, RelayedMessage } from "@amqp/protocols";
 import { expect, it, vi } from "vitest";
-import { fake, quietLog } from "../../../e2e/harness/fake.ts";
 import { parseEvents } from "../src/shovels/events/definition.ts";
 import { inletRoute } from "../src/shovels/inlet-route.ts";
 

@@ -1,9 +1,9 @@
 /** The thresholds of the health model. e2e/operations/monitoring/health.slow.test.ts causes the real troubles. */
 
 import type { StreamStorage } from "@amqp/broker";
+import { fake } from "@amqp/harness/fake.ts";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { ofCopies, ofStorage } from "../src/health/deployment.ts";
 import { Rise } from "../src/health/rise.ts";
 import { TotalsHistory } from "../src/http/management/reports/totals.ts";

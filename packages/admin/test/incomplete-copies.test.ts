@@ -3,9 +3,9 @@
 import { truncateSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { fake } from "@amqp/harness/fake.ts";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { describe, expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
-import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { restore } from "../src/backup/restore.ts";
 import { encodeSnapshot } from "../src/backup/snapshot-format.ts";
 import { StreamCopy } from "../src/backup/stream-copy.ts";

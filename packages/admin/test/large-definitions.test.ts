@@ -1,6 +1,6 @@
+import { fake } from "@amqp/harness/fake.ts";
 import type { Management } from "@amqp/protocols";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { parseDefinitions } from "../src/definitions/format.ts";
 import { planImport } from "../src/definitions/import.ts";
 

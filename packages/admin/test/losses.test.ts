@@ -2,8 +2,8 @@
 
 import type { ReturnCause } from "@amqp/broker";
 import type { Inspector } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { parseDefinitions } from "../src/definitions/format.ts";
 import { toPeriods } from "../src/health/applications/finding.ts";
 import { Judge } from "../src/health/applications/judge.ts";

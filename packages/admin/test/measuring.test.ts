@@ -1,12 +1,12 @@
 // The measurements behind history, troubles and metrics, and the requests that they cost on one NATS server.
 
 import { openBroker } from "@amqp/broker";
+import { channelOf, login } from "@amqp/harness/amqplib/logins.ts";
+import { quietLog } from "@amqp/harness/fake.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { releaseAll } from "@amqp/harness/owned.ts";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { channelOf, login } from "../../../e2e/harness/amqplib/logins.ts";
-import { quietLog } from "../../../e2e/harness/fake.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { releaseAll } from "../../../e2e/harness/owned.ts";
 import { Applications } from "../src/health/applications/applications.ts";
 import { toPeriods } from "../src/health/applications/finding.ts";
 

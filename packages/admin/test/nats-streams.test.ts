@@ -1,7 +1,7 @@
 // A gateway of an earlier release beside outlets is a health warning.
 import type { GatewayReport } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { ofGatewaysWithoutOutlets } from "../src/health/nats-streams.ts";
 
 it.each([

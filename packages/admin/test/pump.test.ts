@@ -1,7 +1,8 @@
 // A shovel acknowledges a message only after its confirm, and does not let a delivery limit drop one that it could not store.
+
+import { until } from "@amqp/harness/patience.ts";
 import type { OutgoingMessage } from "@amqp/protocols";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { until } from "../../../e2e/harness/patience.ts";
 import type { Endpoint } from "../src/shovels/endpoint.ts";
 import { Pump, type PumpEnds } from "../src/shovels/pump.ts";
 

@@ -1,10 +1,10 @@
 // A migration takes a message from RabbitMQ only when it is stored here.
 
 import { refuse } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
+import { until } from "@amqp/harness/patience.ts";
 import type { Relay } from "@amqp/protocols";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
-import { until } from "../../../e2e/harness/patience.ts";
 import { QueueMover } from "../src/migrate/queue-mover.ts";
 import { StoredMessages } from "../src/migrate/stored-messages.ts";
 import type { RemoteDelivery } from "../src/shovels/remote.ts";

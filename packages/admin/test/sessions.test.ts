@@ -1,7 +1,7 @@
 // A cached HTTP session admits nobody whom a new login would refuse, and a foreign page cannot connect.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { Sessions } from "../src/http/management/sessions.ts";
 import { isAllowedOrigin } from "../src/http/origin.ts";
 

@@ -1,5 +1,5 @@
+import { fake, real } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake, real } from "../../../e2e/harness/fake.ts";
 import { SHOVEL_TOPIC, shovelStates } from "../src/shovels/store.ts";
 
 it("a call that no gateway reports says that an older gateway cannot run it", async () => {

@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { Monitor, Monitored } from "../src/boot/monitor.ts";
 
 it("shares a health check for a moment, but not across a lapse of the lease", async () => {

@@ -1,7 +1,7 @@
 // The store's id decides whether definitions are imported again, so gateways must agree on it.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { readStoreId } from "../src/boot/store-id.ts";
 
 const idIn = (bucket: object) =>

@@ -1,7 +1,7 @@
 // The first stored user turns logins on.
 
+import { fake, type Parts } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake, type Parts } from "../../../e2e/harness/fake.ts";
 import type { AuthOptions } from "../src/boot/options.ts";
 import { authInForce, LoginsRequired } from "../src/boot/stored-users.ts";
 

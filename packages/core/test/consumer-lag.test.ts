@@ -1,9 +1,9 @@
 // What the log has and a cursor has not heard of: what is waited for, how long, and how it is looked for.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { fake } from "@amqp/harness/fake.ts";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import { ConsumerLag } from "../src/storage/consumer-lag.ts";
 import { anyWithin, type Segment } from "../src/storage/stream-search.ts";

@@ -1,7 +1,7 @@
 // A delayed message leaves its stream only when it is routed, or when its target is gone.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { encodeDelayed } from "../src/routing/delayed.ts";
 import { DueMessages } from "../src/streams/due.ts";
 import { Tail } from "../src/streams/tail.ts";

@@ -1,7 +1,7 @@
 /** When the doors are closed, and when they are opened again. */
 
+import { quietLog } from "@amqp/harness/fake.ts";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { quietLog } from "../../../e2e/harness/fake.ts";
 import { Health } from "../src/host/health.ts";
 
 const TIMEOUT = 50;

@@ -1,6 +1,7 @@
 // The parts of the reader that have no I/O.
+
+import { randomOf } from "@amqp/harness/random.ts";
 import { expect, it } from "vitest";
-import { randomOf } from "../../../e2e/random/torture/random.ts";
 import type { Range } from "../src/ports/checkpoint.ts";
 import { RecentMessages, toPulled } from "../src/reader/recent.ts";
 import { Sequences } from "../src/reader/sequences.ts";

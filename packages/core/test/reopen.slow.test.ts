@@ -1,10 +1,10 @@
 /** An attempt to open a broker that fails leaves nothing to the next one on the same ground. */
 
+import { quietLog } from "@amqp/harness/fake.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { BucketSilent, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { quietLog } from "../../../e2e/harness/fake.ts";
-import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { Health } from "../src/host/health.ts";
 import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
 import { openJetStream } from "../src/nats/jetstream.ts";

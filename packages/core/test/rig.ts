@@ -1,8 +1,8 @@
 /** A real NATS server and a broker on it, for tests of the verbs; several brokers in turn on one NATS server. */
 
+import { checkLogged } from "@amqp/harness/fake.ts";
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { checkLogged } from "../../../e2e/harness/fake.ts";
 import type { GatewayRpc } from "../src/gateways/rpc.ts";
 import { Health } from "../src/host/health.ts";
 import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";

@@ -1,6 +1,6 @@
+import { fake, real } from "@amqp/harness/fake.ts";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { fake, real } from "../../../e2e/harness/fake.ts";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import { countByConsumers } from "../src/storage/stream-count.ts";
 

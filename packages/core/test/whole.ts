@@ -1,8 +1,9 @@
 /** What must hold of NATS whatever happened: no record is half done, and every cursor is what the records say. */
+
+import { PATIENCE } from "@amqp/harness/patience.ts";
 import { openBucket, Topology } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import type { ExpectStatic } from "vitest";
-import { PATIENCE } from "../../../e2e/harness/patience.ts";
 import type { Rig } from "./rig.ts";
 
 /** What the tests declare. */

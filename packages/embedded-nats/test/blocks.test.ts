@@ -1,10 +1,10 @@
 // A sync covers every block with new messages, and a recovery keeps the version of a block that has the most.
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { pino } from "pino";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { needs } from "../../../e2e/harness/platform.ts";
 import { createStreamSync } from "../src/disk/confirm-sync.ts";
 import { BLOCKS_FOLDER, blockPath, LINKS_FOLDER, linkPath, listLinks, streamsFolder } from "../src/disk/layout.ts";
 import { StreamSync } from "../src/disk/stream-sync.ts";

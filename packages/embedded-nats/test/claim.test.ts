@@ -2,9 +2,9 @@
 
 import { chownSync, closeSync, linkSync, mkdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { fake } from "@amqp/harness/fake.ts";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
-import { temporaryFolder } from "../../../e2e/harness/owned.ts";
 import { returnToOwner } from "../src/disk/ownership.ts";
 import { claimFolder, hasRunningGateway, isLockedElsewhere, isServerOf, serverNameOf } from "../src/server/claim.ts";
 import { identityOf } from "../src/server/identity.ts";

@@ -1,9 +1,9 @@
 /** A saved state goes back only to the consumer that has lost it. Another consumer would skip messages with it. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { expect, it } from "vitest";
-import { temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { needs } from "../../../e2e/harness/platform.ts";
 import { ConsumerStates } from "../src/disk/consumer-states.ts";
 import { streamsFolder } from "../src/disk/layout.ts";
 

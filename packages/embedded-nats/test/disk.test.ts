@@ -2,15 +2,15 @@
 
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
+import { PATIENCE, until } from "@amqp/harness/patience.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { headers } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
-import { temporaryFolder } from "../../../e2e/harness/owned.ts";
-import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
-import { needs } from "../../../e2e/harness/platform.ts";
 import { createStreamSync } from "../src/disk/confirm-sync.ts";
 import { flushFile } from "../src/disk/flush.ts";
 import { blockPath, listBlocks, listLinks, readMessages, streamsFolder } from "../src/disk/layout.ts";

@@ -1,6 +1,6 @@
+import { checkLogged } from "@amqp/harness/fake.ts";
 import { backoffMs, retry } from "@amqp/util";
 import { expect, test, vi } from "vitest";
-import { checkLogged } from "../../../e2e/harness/fake.ts";
 import { backgroundFailures, TaskStatus, untilDone } from "../src/util/background.ts";
 
 const newTask = (name: string) => ({

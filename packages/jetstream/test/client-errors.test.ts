@@ -1,8 +1,8 @@
 // An application's connections may come from another copy of the NATS client than the broker's own.
 import { createRequire } from "node:module";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { PermissionViolationError } from "@nats-io/nats-core";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { bytes, NONE, Outcomes, open, until } from "../../core/test/nats/harness.ts";
 
 function loadSecondCopy(): typeof import("@nats-io/transport-node") {

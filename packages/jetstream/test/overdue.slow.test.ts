@@ -1,10 +1,10 @@
 // The sweep for schedules that NATS has not released, on a real nats-server.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { checkLogged } from "@amqp/harness/fake.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { PATIENCE, until } from "@amqp/harness/patience.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { checkLogged } from "../../../e2e/harness/fake.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { PATIENCE, until } from "../../../e2e/harness/patience.ts";
 import { clientRequests, StreamRequests } from "../src/index.ts";
 import { OverdueSchedules } from "../src/stream/overdue.ts";
 

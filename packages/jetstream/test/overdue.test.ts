@@ -2,8 +2,8 @@
 
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { Code } from "../src/api/errors.ts";
 import type { MessageQuery } from "../src/internal.ts";
 import { OverdueSchedules } from "../src/stream/overdue.ts";

@@ -1,6 +1,6 @@
+import { checkLogged, fake, real } from "@amqp/harness/fake.ts";
 import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { checkLogged, fake, real } from "../../../e2e/harness/fake.ts";
 import { StreamGuard } from "../src/provision/guard.ts";
 import { Provisioner } from "../src/provision/provisioner.ts";
 import {

@@ -1,8 +1,8 @@
 // A backup or restore fails if NATS leaves out a part of the stream.
 
 import { Readable } from "node:stream";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { Snapshots } from "../src/stream/snapshots.ts";
 
 const snapshotsOn = (connection: object) =>

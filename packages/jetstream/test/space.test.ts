@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { fake, quietLog } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake, quietLog } from "../../../e2e/harness/fake.ts";
 import { StreamSpace } from "../src/stream/space.ts";
 
 it("reads the usage again before it refuses a write, since another application may have freed storage", async () => {

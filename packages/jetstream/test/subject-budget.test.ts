@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import type { StreamRequests } from "../src/stream/stream-requests.ts";
 import { SubjectBudget } from "../src/stream/subjects.ts";
 

@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { InFlight, type Publish } from "../src/publish/in-flight.ts";
 
 const KIB = 1024;

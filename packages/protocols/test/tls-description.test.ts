@@ -1,6 +1,6 @@
 import type { TLSSocket } from "node:tls";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { describeTls } from "../src/server/tls-description.ts";
 
 it.for([

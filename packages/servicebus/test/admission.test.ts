@@ -1,7 +1,7 @@
 // Sends to a queue that holds 90 of its 100 bytes.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { DueBacklog } from "../src/due-backlog.ts";
 import { WriteAdmission } from "../src/nats/admission.ts";
 

@@ -1,9 +1,10 @@
 // The reports of new session messages, while another NATS client deletes messages.
+
+import { openNats } from "@amqp/harness/nats-client.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { NatsTap } from "@amqp/harness/nats-tap.ts";
+import { until } from "@amqp/harness/patience.ts";
 import { expect, it, onTestFinished } from "vitest";
-import { openNats } from "../../../e2e/harness/nats-client.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
-import { NatsTap } from "../../../e2e/harness/nats-tap.ts";
-import { until } from "../../../e2e/harness/patience.ts";
 import { Lines } from "../../core/test/nats/harness.ts";
 import { Store } from "../src/nats/store.ts";
 

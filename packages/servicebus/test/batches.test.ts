@@ -1,10 +1,10 @@
 // Messages that are stored together, on a nats-server that is stopped and killed while it does so.
 
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { confirmRefusal } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
-import { needs } from "../../../e2e/harness/platform.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../core/src/nats/provision/specs.ts";
 import { isUnanswered } from "../../core/src/ports/jetstream.ts";
 import { bytes, Lines, Outcomes, text, until } from "../../core/test/nats/harness.ts";

@@ -1,8 +1,8 @@
 // A transaction that is not stored settles nothing, and the messages that it completes keep their locks.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { Code, JetStreamError } from "@amqp/jetstream";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { committer } from "../src/links/commit.ts";
 import { BatchOverflowError } from "../src/nats/journal.ts";
 import { QuotaError } from "../src/nats/quota.ts";

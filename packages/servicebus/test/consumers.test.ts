@@ -1,7 +1,8 @@
 // Which consumers of entities are replaced or deleted. The stream ends at 9.
+
+import { fake } from "@amqp/harness/fake.ts";
 import type { ConsumerInfo } from "@amqp/jetstream/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { EntityConsumers } from "../src/nats/consumers.ts";
 
 const SESSION = `q$s${"0".repeat(18)}`;

@@ -1,7 +1,8 @@
 // A deletion removes only what its client has asked for, and returns the other messages.
+
+import { fake } from "@amqp/harness/fake.ts";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { describe, expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { deleteEntities, deleteEntity, empty } from "../src/entities/deletion.ts";
 import { Expiry } from "../src/expiry.ts";
 import { batchDeleteMessages } from "../src/operations/deletion.ts";

@@ -1,9 +1,10 @@
 // The stream's leader loses its peers but still reaches the gateway's server, so it answers beside its successor.
+
+import { NatsCluster } from "@amqp/harness/nats-cluster.ts";
+import { until } from "@amqp/harness/patience.ts";
+import { startProxy } from "@amqp/harness/proxy.ts";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { NatsCluster } from "../../../e2e/harness/nats-cluster.ts";
-import { until } from "../../../e2e/harness/patience.ts";
-import { startProxy } from "../../../e2e/harness/proxy.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../core/src/nats/provision/specs.ts";
 import { isUnanswered } from "../../core/src/ports/jetstream.ts";
 import { bytes, Lines } from "../../core/test/nats/harness.ts";

@@ -1,9 +1,9 @@
 // When the sweeps for expired messages run, by a set clock.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { natsNow } from "@amqp/jetstream/util";
 import { Lifetime } from "@amqp/util";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { Lines } from "../../core/test/nats/harness.ts";
 import type { Entities } from "../src/entities/entities.ts";
 import { Expiry } from "../src/expiry.ts";

@@ -1,7 +1,8 @@
 // Any gateway can finish an interrupted write, and stores each remaining copy once.
+
+import { fake } from "@amqp/harness/fake.ts";
 import type { MessageQuery } from "@amqp/jetstream/internal";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import type { NewMessage } from "../src/nats/batches.ts";
 import { Journal } from "../src/nats/journal.ts";
 import { encodeJournal } from "../src/nats/journal-format.ts";

@@ -1,7 +1,7 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { backgroundFailures } from "@amqp/jetstream/util";
 import { Lifetime } from "@amqp/util";
 import { afterEach, expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import type { Shared } from "../src/links/connection.ts";
 import { followExchanges, startMaintenance } from "../src/maintenance.ts";
 

@@ -1,5 +1,5 @@
+import { fake, real } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake, real } from "../../../e2e/harness/fake.ts";
 import { QuotaError, requireRoom } from "../src/nats/quota.ts";
 
 const SPEC = {

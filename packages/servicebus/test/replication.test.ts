@@ -1,6 +1,6 @@
+import { fake } from "@amqp/harness/fake.ts";
 import type { StreamRequests } from "@amqp/jetstream/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { Replication } from "../src/nats/replication.ts";
 
 const CURRENT = { active: 1_000, current: true };

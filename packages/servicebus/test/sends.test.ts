@@ -1,9 +1,9 @@
 // A send is accepted only when all its copies are stored, and a write in doubt is never repeated.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake, real } from "@amqp/harness/fake.ts";
 import { Code } from "@amqp/jetstream";
 import { expect, it, vi } from "vitest";
-import { fake, real } from "../../../e2e/harness/fake.ts";
 import { TopicExchanges } from "../src/exchanges.ts";
 import { Publisher } from "../src/links/publisher.ts";
 import { EntityTransactions, inEither } from "../src/links/transactions.ts";

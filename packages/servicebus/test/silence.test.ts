@@ -1,10 +1,10 @@
 // A silent gateway may hold any lock and use any entity, so its silence is never taken for a "no".
 
 import type { Gateways } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
-import { startNats } from "../../../e2e/harness/nats-server.ts";
 import { Announcements } from "../src/nats/announcements.ts";
 import { Holders } from "../src/nats/holders.ts";
 

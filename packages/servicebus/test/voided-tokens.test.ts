@@ -1,9 +1,9 @@
 // The lists in which gateways store the lock tokens of refused settlements.
 
+import { fake } from "@amqp/harness/fake.ts";
 import type { MessageQuery } from "@amqp/jetstream/internal";
 import { Lifetime } from "@amqp/util";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import type { NewMessage } from "../src/nats/batches.ts";
 import { newToken } from "../src/nats/lock-tokens.ts";
 import { MAX_LISTED_TOKENS, VoidedTokens } from "../src/nats/voided-tokens.ts";

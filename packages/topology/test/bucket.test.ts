@@ -1,11 +1,11 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { until } from "@amqp/harness/patience.ts";
 import { jetstreamManager, StorageType } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import { headers, type NatsConnection } from "@nats-io/nats-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
-import { until } from "../../../e2e/harness/patience.ts";
 import type { Bucket, Watch } from "../src/bucket.ts";
 import { openBucket } from "../src/nats.ts";
 

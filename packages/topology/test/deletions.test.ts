@@ -1,8 +1,8 @@
 // A deletion needs the lease and the latest revision, and is final.
 
+import { fake } from "@amqp/harness/fake.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
-import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import type { Queue } from "../src/entities.ts";
 import { encodeManifest, MANIFEST_KEY } from "../src/nats/manifest.ts";
 import { openBucket } from "../src/nats.ts";

@@ -1,7 +1,7 @@
 // The guards of leases and syncs, each alone and without a server.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { BucketSilent, type Written } from "../src/bucket.ts";
 import { Lease } from "../src/lease.ts";
 import { Waiters } from "../src/nats/waiters.ts";

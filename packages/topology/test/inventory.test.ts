@@ -1,8 +1,8 @@
 // A sweep hides each record that its inventory omits, so the inventory must be complete.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { headers } from "@nats-io/transport-node";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../e2e/harness/fake.ts";
 import { encodeManifest, Manifest } from "../src/nats/manifest.ts";
 import { takeInventory } from "../src/nats/sweep.ts";
 

@@ -1,6 +1,7 @@
 /** A write of a record leaves for NATS while it is permitted, or not at all. */
+
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import { openBucket } from "../src/nats.ts";
 import { Topology } from "../src/topology.ts";
 import { queueRecord } from "./records.ts";

@@ -1,6 +1,6 @@
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { until } from "@amqp/harness/patience.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
-import { until } from "../../../e2e/harness/patience.ts";
 import type { Bucket } from "../src/bucket.ts";
 import { Lease } from "../src/lease.ts";
 import { openBucket } from "../src/nats.ts";

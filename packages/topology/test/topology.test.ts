@@ -1,5 +1,5 @@
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../e2e/harness/nats-server.ts";
 import type { Bucket } from "../src/bucket.ts";
 import { openBucket } from "../src/nats.ts";
 import { Topology } from "../src/topology.ts";

@@ -2,9 +2,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { Http } from "@amqp/harness/http.ts";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { Http } from "../../../../e2e/harness/http.ts";
-import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { Managed } from "../managed.ts";
 import { runCommand } from "./run.ts";
 

@@ -2,8 +2,8 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { EXIT } from "../../src/cli/rabbitmqctl/api.ts";
 import { CHANGES } from "../../src/cli/rabbitmqctl/changes.ts";
 import { OPTIONS } from "../../src/cli/rabbitmqctl/command.ts";

@@ -1,6 +1,7 @@
 // The image opens itself to anonymous clients only for development, and never beside logins or keys.
+
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { expect, it } from "vitest";
-import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { withImageDefaults } from "../../src/config/image/image.ts";
 import { gatherSettings } from "../../src/config/sources/gather.ts";
 import { read } from "../../src/config/sources/values.ts";

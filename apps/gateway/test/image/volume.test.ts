@@ -1,8 +1,8 @@
 // The image chooses the data folder in which its data is, or will outlive the container.
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
+import { needs } from "@amqp/harness/platform.ts";
 import { beforeEach, expect, it, vi } from "vitest";
-import { needs } from "../../../../e2e/harness/platform.ts";
 import { withRabbitMqVolume } from "../../src/config/image/volume.ts";
 import { gatherSettings } from "../../src/config/sources/gather.ts";
 import type { Env } from "../parsed.ts";

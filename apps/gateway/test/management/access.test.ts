@@ -1,8 +1,8 @@
 // The management API admits a request by its origin and by its user's rights, and takes only the messages that it selects.
 import { once } from "node:events";
 import { get } from "node:http";
+import { Http } from "@amqp/harness/http.ts";
 import { beforeAll, expect, it } from "vitest";
-import { Http } from "../../../../e2e/harness/http.ts";
 import { ALL_RIGHTS, Managed } from "../managed.ts";
 
 let api: Managed;

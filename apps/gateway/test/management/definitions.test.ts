@@ -1,8 +1,8 @@
 // An import changes all or nothing, and the deletion of a virtual host leaves nothing to its successor.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, expect, it } from "vitest";
-import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { ALL_RIGHTS, Managed } from "../managed.ts";
 
 let api: Managed;

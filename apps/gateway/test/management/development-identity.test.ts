@@ -1,9 +1,9 @@
 // The development identity serves only this machine, and gives a token only for its secret.
 
 import { ManagedIdentity } from "@amqp/admin/managed-identity";
+import { fake } from "@amqp/harness/fake.ts";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
-import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { error } from "../parsed.ts";
 
 it.for([

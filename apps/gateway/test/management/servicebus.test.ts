@@ -2,9 +2,9 @@
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { bootGateway } from "@amqp/harness/booted.ts";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, expect, it } from "vitest";
-import { bootGateway } from "../../../../e2e/harness/booted.ts";
-import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 
 const LIMIT = 256 * 1024;
 const UNKNOWN_LOCK = "q/messages/1/00000000-0000-0000-0000-000000000000";

@@ -1,6 +1,7 @@
 // A shovel takes no more than its definition, its login and the gateway's settings allow.
+
+import { Http } from "@amqp/harness/http.ts";
 import { beforeAll, expect, it } from "vitest";
-import { Http } from "../../../../e2e/harness/http.ts";
 import { ALL_RIGHTS, Managed } from "../managed.ts";
 
 let api: Managed;

@@ -1,7 +1,7 @@
 // A port that accepts only tokens refuses a right password. The control socket stays open to the operator.
 import { join } from "node:path";
+import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { temporaryFolder } from "../../../../e2e/harness/owned.ts";
 import { KeyServer, signing, token } from "../../../../packages/protocols/test/auth/issuer.ts";
 import { call } from "../../src/cli/rabbitmqctl/api.ts";
 import { Managed } from "../managed.ts";

@@ -2,8 +2,8 @@
 // says, one consumes and settles in every way.
 import { encodeMessage, Message, SenderSettleMode } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender, StateInput } from "@amqp/engine10";
-import { type Delivery, type Life, now, type Publish, type Settlement } from "../history.ts";
-import type { Random } from "../random.ts";
+import { type Delivery, type Life, now, type Publish, type Settlement } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { CONSUMED_QUEUES, EXCHANGES, NO_ACK_QUEUES, QUEUES, QUICK_QUEUE, type World } from "../world.ts";
 import { Client10 } from "./client10.ts";
 import { bodyOf, idOf } from "./publisher.ts";

@@ -1,6 +1,6 @@
 // An actor that passes large messages through a queue of its own. The stream is compacted by volume, so without it a short run
 // sees only one or two compactions. Its messages are ballast and are not in the history.
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 import type { World } from "../world.ts";
 
 const BODY = Buffer.alloc(900_000);

@@ -2,8 +2,8 @@
 // way that its seed decides, then leaving in one of four ways. After settling it asks a question that waits for
 // settlements, so that the laws know which ones NATS has surely processed.
 
-import { now, type Settlement } from "../history.ts";
-import type { Random } from "../random.ts";
+import { now, type Settlement } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { CONSUMED_QUEUES, type World } from "../world.ts";
 import { Consuming, WAYS } from "./consuming.ts";
 import type { Peer } from "./peer.ts";

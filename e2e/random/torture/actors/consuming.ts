@@ -1,6 +1,6 @@
 // One life of a consumer as its client sees it: what comes is written down, and so is how it ended, with the broker's last
 // word or without.
-import { type Delivery, type Life, now } from "../history.ts";
+import { type Delivery, type Life, now } from "../../../harness/laws/history.ts";
 import type { World } from "../world.ts";
 import type { Answer, Peer, PeerListener } from "./peer.ts";
 import { idOf } from "./publisher.ts";

@@ -1,7 +1,7 @@
 // An actor that consumes a little and acknowledges nothing for long, while others empty the queue: what they settle is removed
 // from the stream around the messages that it holds.
 
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 import { LASTING_QUEUES, type World } from "../world.ts";
 import { Consuming, WAYS } from "./consuming.ts";
 

@@ -2,9 +2,9 @@
 // a word at any moment: on its own, or with its gateway.
 import { Message } from "@amqp/codec10";
 import type { Receiver } from "@amqp/engine10";
+import { type Delivery, now, type Publish, type Transaction } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { type Taken, Transactor } from "../../../harness/transactor.ts";
-import { type Delivery, now, type Publish, type Transaction } from "../history.ts";
-import type { Random } from "../random.ts";
 import { MOVED_QUEUES, type World } from "../world.ts";
 import { publishesOf } from "./actors10.ts";
 import { ALLOWED } from "./client10.ts";

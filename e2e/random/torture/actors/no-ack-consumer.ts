@@ -1,8 +1,8 @@
 // An actor that consumes without acknowledgement, by basic.consume or one basic.get after another: what is sent to it is
 // settled, whether it reads it or not.
 
-import { type Life, now } from "../history.ts";
-import type { Random } from "../random.ts";
+import { type Life, now } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { NO_ACK_QUEUES, QUICK_QUEUE, type World } from "../world.ts";
 import { Consuming, WAYS, WAYS_IN_ORDER } from "./consuming.ts";
 import type { Peer } from "./peer.ts";

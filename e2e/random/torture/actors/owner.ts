@@ -2,8 +2,8 @@
 // while strangers knock on any gateway, and ends by closing, deleting or crashing; then it is watched until the queue is
 // gone.
 
-import { now, type Ownership } from "../history.ts";
-import type { Random } from "../random.ts";
+import { now, type Ownership } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { CHURNED_EXCHANGE, EXCHANGES, OWNED_NAMES, type World } from "../world.ts";
 import { work } from "./consumer.ts";
 import { Consuming, WAYS } from "./consuming.ts";

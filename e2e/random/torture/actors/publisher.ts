@@ -1,7 +1,7 @@
 // An actor that publishes with confirms, a batch at a time, and writes down what became of each message. One publisher is
 // one channel after another: where its connection is lost, what was not answered is unknown.
-import { now, type Publish } from "../history.ts";
-import type { Random } from "../random.ts";
+import { now, type Publish } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { EXCHANGES, QUEUES, type World } from "../world.ts";
 import type { Peer, PeerListener } from "./peer.ts";
 

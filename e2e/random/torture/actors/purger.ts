@@ -1,8 +1,8 @@
 // An actor that purges. It alone consumes its queue, so that the laws know when nobody holds anything of it: consume for a
 // while, leave, wait, purge, sometimes twice at once. Now and then it purges a queue that others consume.
 
-import { now } from "../history.ts";
-import type { Random } from "../random.ts";
+import { now } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { BUSY_PURGED_QUEUE, type World } from "../world.ts";
 import { work } from "./consumer.ts";
 import { Consuming, WAYS_IN_ORDER } from "./consuming.ts";

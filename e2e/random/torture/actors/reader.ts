@@ -2,9 +2,9 @@
 // sequences of a stream have no gaps but what was removed: so it shows whether the trim ever took something that was wanted.
 import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
+import type { Reading } from "../../../harness/laws/history.ts";
 import type { NatsClient } from "../../../harness/nats-client.ts";
-import type { Reading } from "../history.ts";
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 
 const NAME = "native-reader";
 const BATCH = 500;

@@ -1,7 +1,7 @@
 // An actor that declares and deletes reply queues as an RPC client does, which shifts the pages of JetStream's consumer list.
 // No message is routed to these queues, so the history only counts them.
-import { now } from "../history.ts";
-import type { Random } from "../random.ts";
+import { now } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import type { World } from "../world.ts";
 
 /** All clients declare at the start of a cycle and delete during the rest: only a shrinking list hides entries between pages. */

@@ -1,8 +1,8 @@
 // An actor that changes the topology: binds, unbinds, declares and deletes on any gateway, while others publish and
 // consume.
 
-import type { Operation, OperationKind } from "../history.ts";
-import type { Random } from "../random.ts";
+import type { Operation, OperationKind } from "../../../harness/laws/history.ts";
+import type { Random } from "../../../harness/random.ts";
 import { changeRelayed, isRelayed } from "../relays.ts";
 import {
   CHURNED_EXCHANGE,

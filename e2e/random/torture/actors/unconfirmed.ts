@@ -1,8 +1,8 @@
 // A publisher without confirms, and its law: if its connection stayed open, it has lost nothing.
 import { setTimeout as sleep } from "node:timers/promises";
-import { now } from "../history.ts";
-import type { Violation } from "../laws/violation.ts";
-import type { Random } from "../random.ts";
+import { now } from "../../../harness/laws/history.ts";
+import type { Violation } from "../../../harness/laws/violation.ts";
+import type { Random } from "../../../harness/random.ts";
 import type { World } from "../world.ts";
 import type { Peer } from "./peer.ts";
 

@@ -1,7 +1,7 @@
 // Random messages of both protocols, from a bare body to every section and property.
 import { fromPlain, type PropertiesInput } from "@amqp/codec";
 import { type Body, encodeMessage, fields } from "@amqp/codec10";
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 
 /** The gateway adds message annotations of its own, so only this one is compared. */
 export const ANNOTATION = "x-opt-varied";

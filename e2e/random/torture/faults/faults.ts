@@ -1,6 +1,6 @@
 // When what is done to which process: a schedule that the seed decides, played against the processes.
 
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 import type { World } from "../world.ts";
 import type { Processes } from "./processes.ts";
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { BIN, type Gateway, startGateway } from "../../../harness/gateway.ts";
 import { managementUrl } from "../../../harness/http.ts";
-import { type Fault, now } from "../history.ts";
+import { type Fault, now } from "../../../harness/laws/history.ts";
 import type { NatsProcesses } from "./nats.ts";
 
 const LAPSED = "the gateway's lease lapsed";

@@ -1,6 +1,6 @@
 // The course of a run while its clients work: process faults throughout, and at most one storage fault after the first third.
 import { setTimeout as sleep } from "node:timers/promises";
-import { randomOf } from "../random.ts";
+import { randomOf } from "../../../harness/random.ts";
 import type { SetupOptions } from "../setup.ts";
 import { dealers, dealFaults, type FaultKind } from "./faults.ts";
 import type { Processes } from "./processes.ts";

@@ -1,7 +1,7 @@
 // The publishers and consumers of one protocol, and the record of their messages. They reconnect to a random gateway, as behind a
 // load balancer. Some messages are delayed and some are dead-lettered, so that there are always messages on the move.
 import { setTimeout as sleep } from "node:timers/promises";
-import { now } from "../history.ts";
+import { now } from "../../../harness/laws/history.ts";
 import { type Access, type Decide, open, type Protocol, type Session } from "./clients.ts";
 
 const SEND_INTERVAL_MS = 100;

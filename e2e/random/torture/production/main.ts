@@ -13,11 +13,11 @@ import { connect as connectTls, getCACertificates, setDefaultCACertificates } fr
 import { parseArgs, promisify } from "node:util";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { BIN, type Gateway } from "../../../harness/gateway.ts";
+import { now } from "../../../harness/laws/history.ts";
 import { endProcess, releaseAll, temporaryFolder } from "../../../harness/owned.ts";
 import { until } from "../../../harness/patience.ts";
 import { LOGIN_FILES, Production } from "../../../operations/deployment/production.ts";
 import { prepareCommand } from "../command.ts";
-import { now } from "../history.ts";
 import { type Access, APP_KEY, declare, PROTOCOLS } from "./clients.ts";
 import { Load } from "./load.ts";
 

@@ -11,7 +11,7 @@ import {
 import type { Gateway } from "../../../harness/gateway.ts";
 import { Http, managementUrl } from "../../../harness/http.ts";
 import { PATIENCE, until } from "../../../harness/patience.ts";
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 import { Ledger, type Message } from "./ledger.ts";
 
 export const BODY_BYTES = 10;

@@ -1,8 +1,8 @@
 // The scenarios of delayed messages: an x-delayed-message exchange, expiry with dead-lettering, and the delivery delay and delayed retry of AMQP 1.0.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, encodeMessage, fields, typed } from "@amqp/codec10";
+import type { Random } from "../../../harness/random.ts";
 import { Transactor } from "../../../harness/transactor.ts";
-import type { Random } from "../random.ts";
 import { bodyOf, type Client } from "./client.ts";
 
 /** Their messages have different delays, so they avoid the main queue, whose order is checked. */

@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConfirmChannel, connect } from "amqplib";
 import { Http, managementUrl } from "../../../harness/http.ts";
+import { checkConservation, type QueueLife } from "../../../harness/laws/conservation.ts";
+import { type Fault, now } from "../../../harness/laws/history.ts";
+import { ENDINGS, playQueueLife, type Session, type Stage } from "../../../harness/laws/queue-life.ts";
 import { PATIENCE, until } from "../../../harness/patience.ts";
+import type { Random } from "../../../harness/random.ts";
 import type { Processes } from "../faults/processes.ts";
-import { type Fault, now } from "../history.ts";
-import { checkConservation, type QueueLife } from "../laws/conservation.ts";
-import { ENDINGS, playQueueLife, type Session, type Stage } from "../queue-life.ts";
-import type { Random } from "../random.ts";
 
 function toSession(gateway: number, channel: ConfirmChannel, http: Http): Session {
   const isFound = async (method: string, path: string, content?: object): Promise<boolean> => {

@@ -1,14 +1,14 @@
 // One run of the profile torture: all scenarios play rounds at the same time on two gateways, while processes are killed.
 
+import { type Fault, now } from "../../../harness/laws/history.ts";
+import { nothingStalls } from "../../../harness/laws/stalls.ts";
+import { randomOf } from "../../../harness/random.ts";
 import type { Verdict } from "../command.ts";
 import { embeddedOnDisk, fillingAccount } from "../faults/hard-faults.ts";
 import { startNatsProcesses } from "../faults/nats.ts";
 import { Processes } from "../faults/processes.ts";
 import { playSchedule, type RunOptions } from "../faults/schedule.ts";
-import { type Fault, now } from "../history.ts";
-import { nothingStalls } from "../laws/stalls.ts";
 import { createNamespace } from "../namespaces.ts";
-import { randomOf } from "../random.ts";
 import { drawSetup, PROFILE_DIMENSIONS } from "../setup.ts";
 import { Client } from "./client.ts";
 import type { Disturbance, Ledger } from "./ledger.ts";

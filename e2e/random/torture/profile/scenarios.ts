@@ -1,7 +1,7 @@
 // One scenario for each feature of the RabbitMQ profile: it declares a round's topology and fills its queues.
 // A failed declaration ends the round, because a repeated one could be overtaken by the first.
 import type { Channel } from "amqplib";
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 import { BODY_BYTES, bodyOf, type Client } from "./client.ts";
 import { delayedExchange, delayedRetry, deliveryDelay, expiry } from "./delays.ts";
 import { DEAD, type Limit, MAIN } from "./ledger.ts";

@@ -1,7 +1,7 @@
 // The scenarios of consumers that subscribe and cancel while faults strike: single active consumers, and auto-delete queues.
 import { setTimeout as sleep } from "node:timers/promises";
 import { PATIENCE } from "../../../harness/patience.ts";
-import type { Random } from "../random.ts";
+import type { Random } from "../../../harness/random.ts";
 import type { Client } from "./client.ts";
 
 /** Not the main queue, whose order is checked: a message in transit to a cancelled consumer may arrive after later ones. */

@@ -2,10 +2,10 @@
 // read in receive-and-delete mode with waits so short that they end while messages are in flight.
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient } from "@azure/service-bus";
+import { now } from "../../../harness/laws/history.ts";
 import { PATIENCE, until } from "../../../harness/patience.ts";
+import type { Random } from "../../../harness/random.ts";
 import { connectionString } from "../../../harness/servicebus/entity-file.ts";
-import { now } from "../history.ts";
-import type { Random } from "../random.ts";
 import type { Place, SdkWork } from "./clients.ts";
 import type { Entry, Ledger } from "./ledger.ts";
 

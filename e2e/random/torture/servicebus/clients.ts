@@ -5,9 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { lookup, Message, type Typed } from "@amqp/codec10";
 import type { Receiver, Sender } from "@amqp/engine10";
 import { ServiceBusClient, type ServiceBusReceivedMessage, type ServiceBusReceiver } from "@azure/service-bus";
+import { now } from "../../../harness/laws/history.ts";
 import { connectionString, putToken } from "../../../harness/servicebus/entity-file.ts";
 import { type Taken, Transactor } from "../../../harness/transactor.ts";
-import { now } from "../history.ts";
 import type { Entry, Ledger, Received } from "./ledger.ts";
 
 export const QUEUE = "tortured";

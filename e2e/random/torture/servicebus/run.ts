@@ -2,17 +2,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ErrorInput } from "@amqp/engine10";
 import { ServiceBusClient } from "@azure/service-bus";
+import type { Fault } from "../../../harness/laws/history.ts";
+import { nothingStalls } from "../../../harness/laws/stalls.ts";
 import { PATIENCE, until } from "../../../harness/patience.ts";
+import { randomOf } from "../../../harness/random.ts";
 import { connectionString, entityFile } from "../../../harness/servicebus/entity-file.ts";
 import type { Verdict } from "../command.ts";
 import { startNatsProcesses } from "../faults/nats.ts";
 import { Processes } from "../faults/processes.ts";
 import { playSchedule, type RunOptions } from "../faults/schedule.ts";
 import { createStorage } from "../faults/storage.ts";
-import type { Fault } from "../history.ts";
-import { nothingStalls } from "../laws/stalls.ts";
 import { createNamespace, TENANT, withOwnStream } from "../namespaces.ts";
-import { randomOf } from "../random.ts";
 import { describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS } from "../setup.ts";
 import { drainBacklogs, park, receiveAndDelete } from "./backlogs.ts";
 import {

@@ -1,7 +1,7 @@
 // A quota can be filled, but not exceeded.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { lackOfReplicatedRoom, lackOfRoom } from "../../src/vhosts/quota.ts";
 
 it.for([

@@ -1,9 +1,9 @@
 // The tags, the size and the address with which an HTTP request is admitted.
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
+import { MANAGEMENT_ROUTES } from "@amqp/harness/door-routes.ts";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
-import { MANAGEMENT_ROUTES } from "../../../../e2e/security/door-routes.ts";
 import { clientAddress } from "../../src/http/client-address.ts";
 import { authorize } from "../../src/http/management/access.ts";
 import { readJson } from "../../src/http/management/admission.ts";

@@ -1,7 +1,7 @@
 // What an import applies and where it stops, and which queues a migration may consume.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { parseDefinitions } from "../../src/definitions/format.ts";
 import { runImport } from "../../src/definitions/import.ts";
 import { Policies } from "../../src/definitions/policies.ts";

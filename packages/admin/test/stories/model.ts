@@ -2,8 +2,8 @@
 import type { RunningBroker } from "@amqp/broker";
 import { Clients, QueueTraffic } from "@amqp/core";
 import { LOOP_RETURNS, type Mute, type RefusalName, refuse } from "@amqp/core/ports";
+import { fake, real } from "@amqp/harness/fake.ts";
 import { keyMatches, toWord } from "@amqp/translator";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { NatsModel } from "./nats-model.ts";
 
 export interface QueueOptions {

@@ -1,5 +1,5 @@
 // A client's connection to a virtual host. It does what a front end would, and records it for the torture test's laws.
-import type * as recorded from "../../../../e2e/random/torture/history.ts";
+import type * as recorded from "@amqp/harness/laws/history.ts";
 import type { LocalVirtualHost } from "../../../core/src/host/local-virtual-host.ts";
 import { Credit } from "../../../core/src/ports/credit.ts";
 import type { Delivery } from "../../../core/src/ports/message.ts";

@@ -1,7 +1,7 @@
 // Tests of the simulation itself.
 import { globSync, readFileSync } from "node:fs";
+import { changedFiles, isFullRun, sample } from "@amqp/harness/full-run.ts";
 import { expect, it } from "vitest";
-import { changedFiles, isFullRun, sample } from "../../../../e2e/harness/full-run.ts";
 import { simulate } from "./launch.ts";
 import { PLANTED } from "./planted.ts";
 import { PLANTED_FOR_SEEDS } from "./planted-owner.ts";

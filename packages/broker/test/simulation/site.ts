@@ -1,6 +1,7 @@
 // Starts, stops, freezes and kills whole gateways, and keeps the record of one run.
-import { emptyHistory, type Fault, type History } from "../../../../e2e/random/torture/history.ts";
-import type { Disturbance } from "../../../../e2e/random/torture/laws/conservation.ts";
+
+import type { Disturbance } from "@amqp/harness/laws/conservation.ts";
+import { emptyHistory, type Fault, type History } from "@amqp/harness/laws/history.ts";
 import { newBudgets } from "../../../core/src/host/local-gateway.ts";
 import { Sorter } from "../../../core/src/reader/sorter.ts";
 import { HeaderScan } from "../../../core/src/storage/header-scan.ts";

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
-import { type Random, randomOf } from "../../../../e2e/random/torture/random.ts";
+import { type Random, randomOf } from "@amqp/harness/random.ts";
 
 /** A gateway's process. Its tasks wait while it is frozen, and never run once it is dead. */
 export class Process {

@@ -1,7 +1,7 @@
 // A client id has one holder among all gateways.
 
+import { fake, quietLog } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { Claims } from "../../src/gateways/claims.ts";
 
 function gateways() {

@@ -1,8 +1,9 @@
 // A gateway that starts alone deletes what ends with the broker, so it needs proof that no other one runs.
+
+import { fake } from "@amqp/harness/fake.ts";
 import type { ReplicaRecord } from "@amqp/topology";
 import { BucketSilent } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { startsAlone } from "../../src/gateways/first-start.ts";
 import { QUEUE } from "../leader/context.ts";
 

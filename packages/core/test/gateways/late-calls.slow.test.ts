@@ -1,8 +1,8 @@
 // Calls between gateways that take effect after their caller has stopped waiting.
 import { setTimeout as sleep } from "node:timers/promises";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { releaseAll } from "@amqp/harness/owned.ts";
 import { afterEach, expect, test } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
-import { releaseAll } from "../../../../e2e/harness/owned.ts";
 import { RpcTimeout } from "../../src/gateways/rpc.ts";
 import { before } from "../before.ts";
 import { drain, openRig, publish, queueSpec, type Rig } from "../rig.ts";

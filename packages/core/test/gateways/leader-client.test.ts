@@ -1,8 +1,8 @@
 // How long a command waits for the topology leader, on a simulated clock.
 
 import { performance as loop } from "node:perf_hooks";
+import { fake } from "@amqp/harness/fake.ts";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { CallStamps } from "../../src/gateways/late-calls.ts";
 import { LeaderClient } from "../../src/gateways/leader-client.ts";
 import { RpcTimeout } from "../../src/gateways/rpc.ts";

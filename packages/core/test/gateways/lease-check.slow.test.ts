@@ -2,8 +2,9 @@
  * Every change of a queue's cursor asks for its permission when it leaves: a leader that stood still, or waited for its
  * connection, while another one took over changes nothing of what that one did.
  */
+
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { NotLeading } from "../../src/gateways/leader-election.ts";
 import type { JetStream } from "../../src/ports/jetstream.ts";
 import { exchangeSpec, openRig, publish, queueSpec } from "../rig.ts";

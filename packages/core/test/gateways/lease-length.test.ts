@@ -1,6 +1,6 @@
+import { fake, real } from "@amqp/harness/fake.ts";
 import type { Bucket, NamespaceRecords, Topology } from "@amqp/topology";
 import { expect, it, vi } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { leaseFor, renewedLeases } from "../../src/gateways/gateway-lease.ts";
 
 function withQueues(own: number, ofTenant: number, record: object): Topology {

@@ -1,7 +1,8 @@
 /** A gateway's calls to the leader take effect although it has taken a new id since it made them. */
+
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { until } from "@amqp/harness/patience.ts";
 import { expect, onTestFinished, test } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
-import { until } from "../../../../e2e/harness/patience.ts";
 import { isRefusal } from "../../src/refusals.ts";
 import { before } from "../before.ts";
 import { openRig, publish, queueSpec, Taker } from "../rig.ts";

@@ -1,8 +1,8 @@
 /** Of a queue that serves one subscription at a time: the next one, on another gateway, begins with what the last gave back. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { until } from "@amqp/harness/patience.ts";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { until } from "../../../../e2e/harness/patience.ts";
 import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
 import { Credit } from "../../src/ports/credit.ts";
 import type { SubscribeOptions } from "../../src/ports/virtual-host.ts";

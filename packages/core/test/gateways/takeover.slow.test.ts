@@ -1,7 +1,8 @@
 /** What befalls one gateway in the very moments in which another one works on what is its own. */
+
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { LEADER_KEY } from "@amqp/topology";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import {
   type ConsumerState,
   ELECTION_TIMEOUT_MS,

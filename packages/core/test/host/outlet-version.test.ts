@@ -1,6 +1,7 @@
 // The refusal of an outlet by a nats-server that is too old for it.
+
+import { fake, real } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { createOutlet } from "../../src/host/outlets.ts";
 
 it("an outlet for a stream names the version that it needs", async () => {

@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { ExclusiveQueues } from "../../src/host/exclusive-queues.ts";
 import { isUnused } from "../../src/host/unused-queue.ts";
 import { extend, leaderWith } from "../leader/context.ts";

@@ -1,9 +1,9 @@
 // The leader deletes a queue or a consumer only on proof, and flags the messages that a restored consumer repeats.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake, type Parts } from "@amqp/harness/fake.ts";
 import type { Queue } from "@amqp/topology";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fake, type Parts } from "../../../../e2e/harness/fake.ts";
 import { Cleanup } from "../../src/leader/cleanup.ts";
 import { Conversion } from "../../src/leader/conversion.ts";
 import { DeadGateways } from "../../src/leader/dead-gateways.ts";

@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { ExpiringQueues } from "../../src/leader/expiring-queues.ts";
 import { leader } from "./context.ts";
 

@@ -1,6 +1,7 @@
 /** Many bindings of one queue, made one after the other: its consumer gets too much for a while, and the queue never does. */
+
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 
 const KEYS: readonly string[] = Array.from({ length: 150 }, (_, number) => `key-${number}`);

@@ -1,7 +1,8 @@
 /** What is looked for after an election's time, and deleted: consumers that NATS made for an earlier leader, and no others. */
+
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, test } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { ConsumerState, JetStream } from "../../src/ports/jetstream.ts";
 import { openRig } from "../rig.ts";
 

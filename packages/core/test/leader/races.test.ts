@@ -1,7 +1,7 @@
 // The leader's work spares what has replaced its subject, and survives a failure.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { removeRouted } from "../../src/leader/bindings/routed-bindings.ts";
 import { changeQueue } from "../../src/leader/context.ts";
 import { Rebuilds } from "../../src/leader/repair/rebuilds.ts";

@@ -1,9 +1,9 @@
 // What a new leader deletes, repairs and leaves alone.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake, type Parts } from "@amqp/harness/fake.ts";
 import type { Queue } from "@amqp/topology";
 import { expect, it, vi } from "vitest";
-import { fake, type Parts } from "../../../../e2e/harness/fake.ts";
 import { reconcile } from "../../src/leader/repair/reconcile.ts";
 import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
 import { extend, leaderWith, PROOF } from "./context.ts";

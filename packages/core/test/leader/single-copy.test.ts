@@ -2,8 +2,9 @@
  * Queues whose consumer is in the memory of one NATS server. One real server plays
  * one of several here; e2e/faults/cluster kills real ones.
  */
+
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { ConsumerSpec, JetStream } from "../../src/ports/jetstream.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 import { eventually } from "../whole.ts";

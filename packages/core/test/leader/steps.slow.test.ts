@@ -3,10 +3,11 @@
  * writes, of each change, and again where the next one dies after the first write of its own. One that was only cut off
  * there, and goes on when another one leads, writes nothing more.
  */
+
+import { isFullRun } from "@amqp/harness/full-run.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { ownTime } from "@amqp/harness/own-time.ts";
 import { describe, type ExpectStatic, test, vi } from "vitest";
-import { isFullRun } from "../../../../e2e/harness/full-run.ts";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
-import { ownTime } from "../../../../e2e/harness/own-time.ts";
 import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
 import type { Client } from "../../src/ports/virtual-host.ts";
 import { Mortality } from "../mortal.ts";

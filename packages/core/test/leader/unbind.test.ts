@@ -3,9 +3,9 @@
  * published after unbind-ok enters, however late a gateway hears of any of it.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "@amqp/harness/patience.ts";
 import type { Entry } from "@amqp/topology";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { until } from "../../../../e2e/harness/patience.ts";
 import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";
 import type { Client } from "../../src/ports/virtual-host.ts";
 import { late } from "../late.ts";

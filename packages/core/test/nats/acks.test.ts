@@ -1,6 +1,6 @@
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { needs } from "../../../../e2e/harness/platform.ts";
 import { fill, type Opened, open, Pulled, sleep, text, until } from "./harness.ts";
 
 describe("settlements", () => {

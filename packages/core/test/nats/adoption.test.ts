@@ -1,8 +1,9 @@
 // Which bucket may adopt a stream without a recorded owner.
+
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { Requests, unguarded } from "@amqp/jetstream/internal";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { adoptionRefusal, withAdoptionLock } from "../../src/nats/provision/adoption.ts";
 import { JetStreamUnavailable } from "../../src/ports/jetstream.ts";
 

@@ -1,8 +1,8 @@
+import { fake } from "@amqp/harness/fake.ts";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
 import { Code } from "@amqp/jetstream";
 import type { Topology } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
-import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { Delivery } from "../../src/ports/message.ts";
 import { commit } from "../../src/storage/transaction.ts";
 import { NONE, open } from "./harness.ts";

@@ -1,6 +1,6 @@
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { BootError } from "@amqp/util";
 import { afterEach, describe, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { open } from "./harness.ts";
 
 const MIB = 1024 * 1024;

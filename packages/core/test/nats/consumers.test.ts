@@ -1,5 +1,5 @@
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { fill, type Opened, open } from "./harness.ts";
 
 describe("cursors", () => {

@@ -1,11 +1,11 @@
 // The leader of a stream and a bucket loses its peers but still reaches the gateway's server, so it answers reads beside
 // its successor. Either answer can come first: the test repeats reads, and passes on the answer that does most harm.
 
+import { type ClusterServer, NatsCluster } from "@amqp/harness/nats-cluster.ts";
 import { type RequestConnection, RollbackGuard, unguarded } from "@amqp/jetstream/internal";
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { expect, onTestFinished, test } from "vitest";
-import { type ClusterServer, NatsCluster } from "../../../../e2e/harness/nats-cluster.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
 import type { JetStream, TrimmedStream } from "../../src/ports/jetstream.ts";
 import { drain, openRig, publish, queueSpec } from "../rig.ts";

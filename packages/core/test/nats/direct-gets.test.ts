@@ -1,10 +1,11 @@
 // Each reader that uses direct gets, beside a mirror that has kept deleted messages and lacks others.
+
+import { startBehindLeaf } from "@amqp/harness/leaf.ts";
+import { until } from "@amqp/harness/patience.ts";
 import { Browser, clientRequests, Snapshots, StreamRequests } from "@amqp/jetstream/internal";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { headers, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { startBehindLeaf } from "../../../../e2e/harness/leaf.ts";
-import { until } from "../../../../e2e/harness/patience.ts";
 
 /** The mirror answers half of the requests. */
 const ROUNDS = { repeats: 20 };

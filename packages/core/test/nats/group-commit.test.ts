@@ -1,7 +1,7 @@
+import { startNats } from "@amqp/harness/nats-server.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
-import { needs } from "../../../../e2e/harness/platform.ts";
 import { bytes, NONE, Outcomes, open, until } from "./harness.ts";
 
 const SUBJECT = "amqp._.q";

@@ -1,7 +1,7 @@
+import { checkLogged } from "@amqp/harness/fake.ts";
+import type { NatsServer } from "@amqp/harness/nats-server.ts";
+import { until } from "@amqp/harness/patience.ts";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { checkLogged } from "../../../../e2e/harness/fake.ts";
-import type { NatsServer } from "../../../../e2e/harness/nats-server.ts";
-import { until } from "../../../../e2e/harness/patience.ts";
 import type { Log } from "../../src/logger.ts";
 import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../../src/nats/jetstream.ts";
 import type {

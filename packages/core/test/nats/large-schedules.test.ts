@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { LargeSchedules } from "../../src/nats/side/large-schedules.ts";
 import type { PublishSink } from "../../src/ports/jetstream.ts";
 

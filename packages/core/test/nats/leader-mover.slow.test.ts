@@ -1,9 +1,10 @@
 // The links stay whole here, so that no leader moves by chance.
+
+import { NatsCluster } from "@amqp/harness/nats-cluster.ts";
+import { PATIENCE } from "@amqp/harness/patience.ts";
 import { clientRequests } from "@amqp/jetstream/internal";
 import { forEachConcurrently } from "@amqp/util";
 import { expect, it, onTestFinished } from "vitest";
-import { NatsCluster } from "../../../../e2e/harness/nats-cluster.ts";
-import { PATIENCE } from "../../../../e2e/harness/patience.ts";
 import { LeaderMover } from "../../src/nats/provision/leader-mover.ts";
 
 it("moves the leaders of the streams and of all their consumers to the third server", async () => {

@@ -1,7 +1,7 @@
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { ownTime } from "@amqp/harness/own-time.ts";
+import { needs } from "@amqp/harness/platform.ts";
 import { afterEach, describe, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { ownTime } from "../../../../e2e/harness/own-time.ts";
-import { needs } from "../../../../e2e/harness/platform.ts";
 import { bytes, fill, NONE, type Opened, Outcomes, open, Pulled, sleep, text, until } from "./harness.ts";
 import { stored } from "./stored.ts";
 

@@ -1,6 +1,6 @@
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { ownTime } from "@amqp/harness/own-time.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { ownTime } from "../../../../e2e/harness/own-time.ts";
 import { bytes, fill, NONE, type Opened, Outcomes, open, Pulled, sleep, text, until } from "./harness.ts";
 
 const MIB = 1024 * 1024;

@@ -1,9 +1,9 @@
+import { quietLog } from "@amqp/harness/fake.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { Requests, RollbackGuard, readSequence, StreamRequests, unguarded } from "@amqp/jetstream/internal";
 import { jetstreamManager } from "@nats-io/jetstream";
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
-import { quietLog } from "../../../../e2e/harness/fake.ts";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Health } from "../../src/host/health.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
 

@@ -1,7 +1,7 @@
 /** The verbs of a queue on a real NATS server: get and purge. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { ownTime } from "@amqp/harness/own-time.ts";
 import { describe, expect, it } from "vitest";
-import { ownTime } from "../../../../e2e/harness/own-time.ts";
 import type { JetStream } from "../../src/ports/jetstream.ts";
 import type { UnackedDelivery } from "../../src/queue/client/unacked.ts";
 import { acknowledged, Client, numberOf, numbers } from "./client.ts";

@@ -1,7 +1,7 @@
 // An owner grants the last place of a queue to one gateway at a time.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { Limits } from "../../src/queue/owner/limits.ts";
 
 type Gateway = Parameters<Limits["reserve"]>[0];

@@ -1,8 +1,8 @@
 // What a gateway does each second for thousands of queues.
 
+import { fake } from "@amqp/harness/fake.ts";
 import type { Queue } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { Credit } from "../../src/ports/credit.ts";
 import type { SubscribeOptions, Subscriber } from "../../src/ports/virtual-host.ts";
 import { LocalQueue } from "../../src/queue/client/local-queue.ts";

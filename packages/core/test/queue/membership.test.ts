@@ -1,8 +1,8 @@
 // An owner drops a message only on proof that it is not in the queue.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { loadSome } from "../../src/queue/owner/evicted.ts";
 import { Membership } from "../../src/queue/owner/membership.ts";
 import { StreamFacts } from "../../src/reader/stream-facts.ts";

@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { PulledMessage } from "../../src/ports/jetstream.ts";
 import { RecentMessages } from "../../src/reader/recent.ts";
 

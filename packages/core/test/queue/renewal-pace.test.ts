@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { StreamState, WholeMessage } from "../../src/ports/jetstream.ts";
 import { RenewalPace } from "../../src/queue/renewal-pace.ts";
 

@@ -1,8 +1,8 @@
 // The pull requests that a real server gets while keys with an id pour into the stream.
 import { setTimeout as sleep } from "node:timers/promises";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { connect } from "@nats-io/transport-node";
 import { expect, onTestFinished, test } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { exchangeSpec, openRig, publish, queueSpec, Taker } from "../rig.ts";
 
 const USUAL_EXPIRY_NS = 2_500_000_000;

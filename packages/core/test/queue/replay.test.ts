@@ -1,7 +1,7 @@
 // What an owner concludes from a consumer in memory. Its checkpoint has settled up to 5, and seen up to 8.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { Replay } from "../../src/queue/owner/consumer/replay.ts";
 import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
 

@@ -1,7 +1,7 @@
 /** What a queue gets back from its clients: handed back, at its end, or with the lease they had it under. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { ownTime } from "@amqp/harness/own-time.ts";
 import { describe, expect, it } from "vitest";
-import { ownTime } from "../../../../e2e/harness/own-time.ts";
 import type { Delivery } from "../../src/ports/message.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";

@@ -3,13 +3,13 @@
  * takes names of its own.
  */
 
+import { quietLog } from "@amqp/harness/fake.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { until } from "@amqp/harness/patience.ts";
 import { openBucket, type Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator";
 import { Slices } from "@amqp/util";
 import { expect } from "vitest";
-import { quietLog } from "../../../../e2e/harness/fake.ts";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { until } from "../../../../e2e/harness/patience.ts";
 import { OwnerRegistry } from "../../src/leader/owners.ts";
 import { type NatsJetStream, openJetStream } from "../../src/nats/jetstream.ts";
 import type { JetStream, PublishSink } from "../../src/ports/jetstream.ts";

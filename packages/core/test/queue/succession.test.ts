@@ -1,8 +1,8 @@
 // A queue's owner claims only the settlements that are stored, and its successor trusts only valid records.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake, quietLog } from "@amqp/harness/fake.ts";
 import { describe, expect, it, vi } from "vitest";
-import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { Crashes } from "../../src/gateways/crashes.ts";
 import { NO_CHECKPOINT, type Range } from "../../src/ports/checkpoint.ts";
 import { UnstoredSettlements } from "../../src/queue/client/unstored.ts";

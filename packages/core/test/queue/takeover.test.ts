@@ -1,7 +1,7 @@
 // What a queue's new owner recovers, and what it treats as settled.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { describe, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { NO_CHECKPOINT } from "../../src/ports/checkpoint.ts";
 import type { PullSink } from "../../src/ports/jetstream.ts";
 import { sendDeferred, Takeover } from "../../src/queue/owner/consumer/takeover.ts";

@@ -3,10 +3,10 @@
  * comes to want between any two steps is still there.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { TrimmedStream } from "../../src/ports/jetstream.ts";
 import { isRefusal } from "../../src/refusals.ts";
 import { stored } from "../nats/stored.ts";

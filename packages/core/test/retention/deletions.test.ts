@@ -1,8 +1,8 @@
 // Single messages are deleted only on proof that nobody needs them.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { Lifetime } from "@amqp/util";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { ConsumerState, Held, TrimmedStream } from "../../src/ports/jetstream.ts";
 import { SettledMessages } from "../../src/retention/settled.ts";
 import { removeSuperseded } from "../../src/retention/superseded.ts";

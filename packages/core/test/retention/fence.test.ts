@@ -1,8 +1,8 @@
 // A purge is sent only while nothing can have started to need its messages.
 
+import { fake } from "@amqp/harness/fake.ts";
 import type { Bucket, Topology } from "@amqp/topology";
 import { describe, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { TrimmedStream } from "../../src/ports/jetstream.ts";
 import type { RetentionContext } from "../../src/retention/context.ts";
 import { PurgeFence } from "../../src/retention/purge-fence.ts";

@@ -1,7 +1,7 @@
+import { fake } from "@amqp/harness/fake.ts";
+import { randomOf } from "@amqp/harness/random.ts";
 import { matches } from "@amqp/translator";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
-import { randomOf } from "../../../../e2e/random/torture/random.ts";
 import type { StoredMessage, StreamState } from "../../src/ports/jetstream.ts";
 import { HeaderScan } from "../../src/storage/header-scan.ts";
 

@@ -1,6 +1,6 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { backgroundFailures, isLiteralSubject } from "@amqp/jetstream/util";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { PurgeGuard } from "../../src/retention/purge-guard.ts";
 import { cheapestPurges } from "../../src/retention/purges.ts";
 import { removableLike } from "../../src/retention/removable.ts";

@@ -1,8 +1,8 @@
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import type { ConsumerState, Held, PulledMessage, StoredMessage, TrimmedStream } from "../../src/ports/jetstream.ts";
 import type { Delivery } from "../../src/ports/message.ts";
 import { neededBy } from "../../src/retention/settled.ts";

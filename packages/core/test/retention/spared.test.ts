@@ -1,7 +1,7 @@
 // The trim spares each message, checkpoint and commit record that a queue may still need.
 
+import { fake, quietLog } from "@amqp/harness/fake.ts";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import type { TrimmedStream } from "../../src/ports/jetstream.ts";
 import { Compaction } from "../../src/retention/compaction.ts";
 import type { RetentionContext } from "../../src/retention/context.ts";

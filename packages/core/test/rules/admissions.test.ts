@@ -1,7 +1,7 @@
 // A permission that NATS has not confirmed is not granted, and a limit counts all gateways.
 
+import { fake, real } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { Access } from "../../src/host/access.ts";
 import { VirtualHostConnectionLimit } from "../../src/host/connection-limit.ts";
 import { NatsPermissions } from "../../src/nats/logins/permissions.ts";

@@ -1,7 +1,7 @@
 // What a commit and a publish do when NATS refuses, or stays silent.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { describe, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { PublishRights } from "../../src/routing/publish-rights.ts";
 import { WaitingPublishes } from "../../src/routing/waiting-publishes.ts";
 import { commit } from "../../src/storage/transaction.ts";

@@ -1,9 +1,9 @@
 // A write is confirmed only when all of it is stored, and synced to disk where that is required.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake } from "@amqp/harness/fake.ts";
 import { natsNow } from "@amqp/jetstream/util";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { withSyncedWrites } from "../../src/nats/persistence.ts";
 import { DeadLetterPublisher } from "../../src/queue/owner/dead-letter-publisher.ts";
 import { Delays } from "../../src/routing/delays.ts";

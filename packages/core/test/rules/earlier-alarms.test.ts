@@ -1,5 +1,5 @@
+import { checkLogged } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { checkLogged } from "../../../../e2e/harness/fake.ts";
 import { AlarmWatch, followAlarms } from "../../src/util/alarms.ts";
 
 async function raise(stream: string): Promise<void> {

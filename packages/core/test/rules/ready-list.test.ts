@@ -1,5 +1,5 @@
+import { randomOf } from "@amqp/harness/random.ts";
 import { expect, it } from "vitest";
-import { randomOf } from "../../../../e2e/random/torture/random.ts";
 import { ReadyList } from "../../src/queue/state/ready-list.ts";
 
 let reads = 0;

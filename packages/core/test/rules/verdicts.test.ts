@@ -2,11 +2,11 @@
 
 import { globSync, readFileSync } from "node:fs";
 import { join, sep } from "node:path";
+import { fake } from "@amqp/harness/fake.ts";
 import type { Bucket } from "@amqp/topology";
 import { Lifetime } from "@amqp/util";
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { LeaseWatch } from "../../src/gateways/lease-watch.ts";
 import { ServingTime } from "../../src/gateways/serving-time.ts";
 import { Verdicts } from "../../src/gateways/verdicts.ts";

@@ -1,6 +1,6 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { nextTurn } from "@amqp/util";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { Conditions } from "../../src/queue/clock.ts";
 import { Reads } from "../../src/queue/owner/reads.ts";
 import { TestQueue } from "./queue.ts";

@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { Log } from "../../src/logger.ts";
 import { PauseWatch } from "../../src/util/pause-watch.ts";
 

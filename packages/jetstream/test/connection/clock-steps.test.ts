@@ -1,5 +1,5 @@
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { sharedBy } from "../../src/connection/connection.ts";
 
 afterEach(() => void vi.restoreAllMocks());

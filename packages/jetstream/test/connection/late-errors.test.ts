@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { ignoreLateErrors } from "../../src/connection/late-errors.ts";
 
 it.for([false, true])(

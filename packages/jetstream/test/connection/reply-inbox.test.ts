@@ -1,9 +1,9 @@
 import { Buffer } from "node:buffer";
+import { quietLog } from "@amqp/harness/fake.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { type NatsConnection, NoRespondersError, PermissionViolationError, TimeoutError } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, describe, expect, it } from "vitest";
-import { quietLog } from "../../../../e2e/harness/fake.ts";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Connection, sharedBy } from "../../src/connection/connection.ts";
 import { ReplyInbox } from "../../src/connection/reply-inbox.ts";
 import { ClientWire, type Wire } from "../../src/connection/wire.ts";

@@ -1,6 +1,6 @@
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { hasSpareSubscriptions } from "../../src/connection/subscription-limit.ts";
 
 it("repeats a probe only for more subscriptions than the last one proved", async () => {

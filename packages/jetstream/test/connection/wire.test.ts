@@ -1,13 +1,13 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { until } from "@amqp/harness/patience.ts";
+import { standStill } from "@amqp/harness/still.ts";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { until } from "../../../../e2e/harness/patience.ts";
-import { standStill } from "../../../../e2e/harness/still.ts";
 import { sharedBy } from "../../src/connection/connection.ts";
 import { readHeader, readStatus } from "../../src/connection/frame.ts";
 import { RawWire, Splitter } from "../../src/connection/raw-wire.ts";

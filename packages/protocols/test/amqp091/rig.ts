@@ -2,7 +2,7 @@
 // For what a connection does with a peer's octets. What queues do is tested on a real NATS server.
 
 import { decodeMethod, FrameDecoder, FrameType, type Method, methodFrame, PROTOCOL_HEADER } from "@amqp/codec";
-import { checkLogged, fake, quietLog, real } from "../../../../e2e/harness/fake.ts";
+import { checkLogged, fake, quietLog, real } from "@amqp/harness/fake.ts";
 import type { Inspector } from "../../../core/src/ports/reports.ts";
 import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
 import { refuse } from "../../../core/src/refusals.ts";

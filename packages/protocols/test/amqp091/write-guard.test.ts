@@ -1,7 +1,7 @@
 // What a turn hands out and what leaves at its end, in a process that stands still in between.
 import { encodeShortstr, methodFrame } from "@amqp/codec";
+import { standStill } from "@amqp/harness/still.ts";
 import { describe, expect, it } from "vitest";
-import { standStill } from "../../../../e2e/harness/still.ts";
 import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
 import { HANDSHAKE, Peer, quietVerbs } from "./rig.ts";
 

@@ -2,8 +2,8 @@
 
 import { encodeMessage, toDescribed } from "@amqp/codec10";
 import { type Refusal, refuse } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { Coordinator } from "../../src/amqp10/transactions/coordinator.ts";
 import { IN_DOUBT, type Transactions } from "../../src/amqp10/transactions/transactions.ts";
 

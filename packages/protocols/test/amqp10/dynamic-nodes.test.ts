@@ -1,6 +1,6 @@
 import type { Refusal } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { declareDynamic } from "../../src/amqp10/links/dynamic-nodes.ts";
 
 const refusal = fake<Refusal>({ kind: "refusal" });

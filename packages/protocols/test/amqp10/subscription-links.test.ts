@@ -1,7 +1,7 @@
 // When a link deletes the queue of its subscription. It never deletes one that is in use.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { attachSubscription, recoverSubscription } from "../../src/amqp10/subscriptions/attach-subscription.ts";
 import { KeptSubscriptions } from "../../src/amqp10/subscriptions/kept-subscriptions.ts";
 

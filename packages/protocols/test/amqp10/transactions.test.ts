@@ -3,8 +3,8 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { OutcomeEvent } from "@amqp/engine10";
+import { fake } from "@amqp/harness/fake.ts";
 import { afterEach, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { CommitOutcome } from "../../../core/src/ports/virtual-host.ts";
 import { IN_DOUBT, type TransactionalState, Transactions } from "../../src/amqp10/transactions/transactions.ts";
 

@@ -1,7 +1,7 @@
 // A NATS login enters an account only if NATS names exactly that one, and the login receives a secret published there.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { NatsAuthenticator } from "../../src/auth/nats.ts";
 
 it.for([

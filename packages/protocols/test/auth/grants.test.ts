@@ -1,8 +1,8 @@
 // Which resource server judges a token, which NATS subjects a right opens, and which users a start removes.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { SignJWT } from "jose";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { openTokens } from "../../src/auth/users/oauth.ts";
 import { UserStore } from "../../src/auth/users/store.ts";
 import { permittedSubjects } from "../../src/auth/users/subjects.ts";

@@ -1,9 +1,9 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { quietLog } from "@amqp/harness/fake.ts";
 import { exportSPKI, importJWK, SignJWT, UnsecuredJWT } from "jose";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { quietLog } from "../../../../e2e/harness/fake.ts";
 import type { Log } from "../../../core/src/logger.ts";
 import { type Issuers, openKeys } from "../../src/auth/jwks.ts";
 import { ALGORITHMS, type TokenRules, Tokens } from "../../src/auth/jwt.ts";

@@ -1,10 +1,10 @@
+import { quietLog } from "@amqp/harness/fake.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { ownTime } from "@amqp/harness/own-time.ts";
 import { openBucket } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { quietLog } from "../../../../e2e/harness/fake.ts";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { ownTime } from "../../../../e2e/harness/own-time.ts";
 import { Health, JetStreamListeners } from "../../../core/src/host/health.ts";
 import { LocalVirtualHost } from "../../../core/src/host/local-virtual-host.ts";
 import type { Log } from "../../../core/src/logger.ts";

@@ -1,7 +1,7 @@
+import { fake, quietLog } from "@amqp/harness/fake.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
-import { startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Health } from "../../../core/src/host/health.ts";
 import { type Account, NatsAuthenticator, type NatsLogin } from "../../src/auth/nats.ts";
 

@@ -1,7 +1,7 @@
 // An operator's move completes an original only with its copy, and returns every other message.
 import type { CommitOutcome, Delivery, PublishOutcome, VirtualHost } from "@amqp/core/ports";
+import { fake, real } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { AmqpQueueExplorer } from "../../src/management/explorer.ts";
 import type { MessageSelection } from "../../src/message/explorer.ts";
 

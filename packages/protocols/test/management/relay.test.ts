@@ -1,8 +1,8 @@
 // A shovel's source loses only the messages that were acknowledged, and gives none without the right to read.
 
 import { refuse } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { Relay } from "../../src/management/relay.ts";
 import { quietVerbs } from "../amqp091/rig.ts";
 

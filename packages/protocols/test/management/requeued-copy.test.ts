@@ -1,6 +1,6 @@
 import { decodeProperties, encodeProperties } from "@amqp/codec";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { fromRequeuedCopy, toRequeuedCopy } from "../../src/management/requeued-copy.ts";
 
 const text = (name: string, value = "v") => [name, { type: "longstr", value }] as const;

@@ -1,11 +1,11 @@
 // Which writes wait for the sync of their stream, and what a failed sync means for them.
 import { encodeProperties } from "@amqp/codec";
 import { encodeMessage, Message } from "@amqp/codec10";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
 import { backgroundFailures } from "@amqp/jetstream/util";
 import { openBucket } from "@amqp/topology";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
-import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { isTransientMessage, withSyncedWrites } from "../../../core/src/nats/persistence.ts";
 import { bytes, NONE, Outcomes, open, until } from "../../../core/test/nats/harness.ts";
 import { toStored } from "../../src/message/stored-message.ts";

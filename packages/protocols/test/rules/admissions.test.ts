@@ -1,8 +1,8 @@
 // A login keeps its identity and its limits, also during concurrent requests and after a change of its rights.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake, real } from "@amqp/harness/fake.ts";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { Handshake } from "../../src/amqp091/handshake.ts";
 import { JwtAuthenticator } from "../../src/auth/jwt.ts";
 import { UsersAuthenticator } from "../../src/auth/users/authenticator.ts";

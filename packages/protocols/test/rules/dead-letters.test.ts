@@ -1,9 +1,9 @@
 // What a dead letter looks like, where it goes, and when its original may be removed.
 
 import { decodeProperties, encodeProperties, fromPlain, type PlainTable, toPlain } from "@amqp/codec";
+import { fake, real } from "@amqp/harness/fake.ts";
 import type { DeadLetterPolicy, QueuePolicy, Topology } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
 import type { DeathReason, PropertyCodec } from "../../../core/src/ports/message.ts";
 import { DeadLetterPublisher } from "../../../core/src/queue/owner/dead-letter-publisher.ts";

@@ -1,10 +1,10 @@
 // Policies against arguments: every key, for every type of queue, and the changes that a virtual host accepts.
 
 import { fromPlain } from "@amqp/codec";
+import { fake } from "@amqp/harness/fake.ts";
 import type { Policy, Queue } from "@amqp/topology";
 import { parseAge } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { applyChange, checkSettingsChange } from "../../../core/src/policies/changes.ts";
 import { effectiveOfExchange, effectiveOfQueue } from "../../../core/src/policies/effective.ts";
 import { allMatches, compilePattern } from "../../../core/src/policies/patterns.ts";

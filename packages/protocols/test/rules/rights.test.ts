@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalVirtualHost } from "@amqp/core";
 import type { Client, QueueSpec, Route } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import { describe, expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { GuardedVirtualHost } from "../../src/auth/users/guarded-virtual-host.ts";
 import { Rights } from "../../src/auth/users/rights.ts";
 import type { User } from "../../src/auth/users/user.ts";

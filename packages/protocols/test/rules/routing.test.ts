@@ -2,10 +2,10 @@
 
 import { encodeProperties, fromPlain, type PlainTable, type Properties } from "@amqp/codec";
 import { encodeMessage } from "@amqp/codec10";
+import { fake, real } from "@amqp/harness/fake.ts";
 import type { Queue, RoutedPlace, Topology } from "@amqp/topology";
 import type { ExchangeKind } from "@amqp/translator";
 import { describe, expect, it } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
 import { Admission, type Load, rejectsPublishes } from "../../../core/src/routing/admission.ts";
 import { Levels } from "../../../core/src/routing/levels.ts";

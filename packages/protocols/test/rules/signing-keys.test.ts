@@ -1,8 +1,8 @@
 // Which signatures the configured keys accept. An HMAC needs a key that was configured as a shared secret.
 
 import { createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { withSigningKeys } from "../../src/auth/signing-keys.ts";
 import { type OAuthOptions, tokenReader } from "../../src/auth/users/oauth.ts";
 import { type Signing, signing, token } from "../auth/issuer.ts";

@@ -1,7 +1,7 @@
 // A token that only names a stored user: whose record applies, and when the login expires.
 
+import { fake, real } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import type { AuthenticatedUser, LoginRefused } from "../../src/auth/authenticator.ts";
 import { UsersAuthenticator } from "../../src/auth/users/authenticator.ts";
 import type { ReadToken } from "../../src/auth/users/oauth.ts";

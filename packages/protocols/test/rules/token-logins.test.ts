@@ -1,7 +1,7 @@
 // Who is admitted when tokens log in beside stored users, or instead of them.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { UsersAuthenticator } from "../../src/auth/users/authenticator.ts";
 import { readUser } from "../../src/auth/users/user.ts";
 

@@ -1,6 +1,6 @@
+import { fake } from "@amqp/harness/fake.ts";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { refuse } from "../../../core/src/refusals.ts";
 import { DEFAULT_LIMITS } from "../../src/server/limits.ts";
 import type { Protocol, ProtocolConnection, Services } from "../../src/server/protocol.ts";

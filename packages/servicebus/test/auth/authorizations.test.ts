@@ -1,6 +1,6 @@
 import type { Link } from "@amqp/engine10";
+import { fake } from "@amqp/harness/fake.ts";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { Authorizations } from "../../src/auth/authorizations.ts";
 
 describe("the rights of tokens", () => {

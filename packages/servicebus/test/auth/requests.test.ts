@@ -1,7 +1,7 @@
 // A token opens only its own scope and namespace, and each management operation needs its right.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { identify } from "../../src/auth/identities.ts";
 import { authorizePassword } from "../../src/auth/sas.ts";
 import { openCbs } from "../../src/links/cbs.ts";

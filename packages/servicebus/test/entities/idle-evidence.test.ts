@@ -1,7 +1,8 @@
 // Each sign of use keeps an entity by itself.
+
+import { fake } from "@amqp/harness/fake.ts";
 import type { MessageQuery } from "@amqp/jetstream/internal";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { IdleEntities } from "../../src/entities/idle.ts";
 
 const START = 1_000;

@@ -1,11 +1,11 @@
 // AutoDeleteOnIdle on two gateways, with a clock of their own.
 
 import type { Link } from "@amqp/engine10";
+import { fake, quietLog } from "@amqp/harness/fake.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { releaseAll } from "@amqp/harness/owned.ts";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
-import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
-import { type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
-import { releaseAll } from "../../../../e2e/harness/owned.ts";
 import { Verdicts, type VerdictsParts } from "../../../core/src/gateways/verdicts.ts";
 import type { Gateways } from "../../../core/src/ports/gateways.ts";
 import { pathOf } from "../../src/descriptions/addresses.ts";

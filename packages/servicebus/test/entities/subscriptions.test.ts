@@ -1,7 +1,7 @@
 import { encodeMessage, Message, typed, type Value } from "@amqp/codec10";
+import { fake, real } from "@amqp/harness/fake.ts";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
-import { fake, real } from "../../../../e2e/harness/fake.ts";
 import { compileRule, type Rule, type RuleDescription } from "../../src/descriptions/rule.ts";
 import type { Subscription } from "../../src/entities/subscription.ts";
 import { Subscriptions } from "../../src/entities/subscriptions.ts";

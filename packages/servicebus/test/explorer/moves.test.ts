@@ -1,10 +1,10 @@
 // An operator's move deletes an original only after its copy is stored.
 
 import { MIN_LOOP_RETURNS } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import type { MessageQuery } from "@amqp/jetstream/internal";
 import type { MessageSelection, MoveTarget } from "@amqp/protocols/shared";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { EntityExplorer } from "../../src/explorer/messages.ts";
 import type { NewMessage } from "../../src/nats/batches.ts";
 import { QuotaError } from "../../src/nats/quota.ts";

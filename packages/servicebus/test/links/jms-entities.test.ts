@@ -1,8 +1,8 @@
 // A JMS client creates and deletes entities only with the right Manage, and deletes none that is in use.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { KeyedMutex } from "@amqp/util";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { JmsEntities } from "../../src/links/jms-entities.ts";
 
 function stage() {

@@ -1,7 +1,8 @@
 // A cancellation succeeds only if no schedule can have fired.
+
+import { fake } from "@amqp/harness/fake.ts";
 import type { MessageQuery } from "@amqp/jetstream/internal";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { cancelScheduledMessage } from "../../src/operations/schedule.ts";
 import { fromRest } from "../../src/rest/message.ts";
 

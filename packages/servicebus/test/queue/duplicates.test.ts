@@ -1,10 +1,10 @@
 // Which messages are taken for duplicates, on a real nats-server.
 
 import { encodeMessage, fields, Message } from "@amqp/codec10";
+import { fake } from "@amqp/harness/fake.ts";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
 import type { Msg, NatsConnection } from "@nats-io/nats-core";
 import { beforeAll, expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
-import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";
 import { Lines } from "../../../core/test/nats/harness.ts";
 import type { NewMessage } from "../../src/nats/batches.ts";

@@ -1,7 +1,7 @@
 // What calls ask of NATS when a queue has many sessions and deferred messages.
 import { encodeMessage, Message } from "@amqp/codec10";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Lines } from "../../../core/test/nats/harness.ts";
 import { readOptions } from "../../src/descriptions/description.ts";
 import { Store } from "../../src/nats/store.ts";

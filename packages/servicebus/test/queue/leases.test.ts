@@ -1,8 +1,8 @@
 // A lease whose write was not answered is removed only if it has its holder's token.
 
+import { fake, quietLog } from "@amqp/harness/fake.ts";
 import { JetStreamError } from "@amqp/jetstream";
 import { expect, it, vi } from "vitest";
-import { fake, quietLog } from "../../../../e2e/harness/fake.ts";
 import { Leases } from "../../src/queue/leases.ts";
 
 const OWN = Buffer.from("own");

@@ -1,7 +1,7 @@
 // The stored lease has the version 7 and the token aa. It ends at 100, and names the version 3 of its message's record.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { LEASE_MARGIN_MS } from "../../src/queue/leases.ts";
 import { LockLeases } from "../../src/queue/lock-leases.ts";
 

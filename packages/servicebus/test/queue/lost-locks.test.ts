@@ -1,7 +1,7 @@
 // What happens to messages whose connection, gateway or lock was lost.
 
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { renewLock, updateDisposition } from "../../src/operations/locks.ts";
 import { renewSessionLock, setSessionState } from "../../src/operations/sessions.ts";
 import { requeueLostDeliveries } from "../../src/queue/lost-deliveries.ts";

@@ -1,7 +1,7 @@
 // One disposition can settle thousands of messages, and the requests of other clients wait behind its writes.
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { LARGE_PAYLOADS, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { Lines, until } from "../../../core/test/nats/harness.ts";
 import { readOptions } from "../../src/descriptions/description.ts";
 import { Store } from "../../src/nats/store.ts";

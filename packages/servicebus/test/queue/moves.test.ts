@@ -1,9 +1,9 @@
 // A message leaves its queue only under its lock, and only after its copy is stored.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fake } from "@amqp/harness/fake.ts";
 import { JetStreamError } from "@amqp/jetstream";
 import { describe, expect, it, vi } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import { DueMessages } from "../../src/due.ts";
 import { committer } from "../../src/links/commit.ts";
 import { Journal } from "../../src/nats/journal.ts";

@@ -1,10 +1,10 @@
 // Messages of a queue that are deleted together, while it is handed out, handed back and deferred in any order.
 
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "../../../../e2e/harness/nats-server.ts";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";
 import type { Pull } from "../../../core/src/ports/jetstream.ts";
 import { Lines, until } from "../../../core/test/nats/harness.ts";

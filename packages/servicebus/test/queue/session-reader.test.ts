@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { Store } from "../../src/nats/store.ts";
 import { Deferrals } from "../../src/queue/deferrals.ts";
 import { Records } from "../../src/queue/records.ts";

@@ -1,5 +1,5 @@
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../e2e/harness/fake.ts";
 import type { HeldMessage } from "../../src/queue/held-message.ts";
 import { Use } from "../../src/queue/use.ts";
 

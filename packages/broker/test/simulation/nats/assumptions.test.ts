@@ -1,7 +1,8 @@
 // The model's stream and bucket and those of a real nats-server get the same random steps, and must give the same answers.
+
+import { randomOf } from "@amqp/harness/random.ts";
 import { type Bucket, openBucket } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
-import { randomOf } from "../../../../../e2e/random/torture/random.ts";
 import type { JetStream, TrimmedStream } from "../../../../core/src/ports/jetstream.ts";
 import { Site } from "../../../../core/test/queue/site.ts";
 import { StreamClock } from "../../../../jetstream/src/util/nats-time.ts";

@@ -1,8 +1,8 @@
 // The model of a consumer and a real nats-server get the same random steps, and must give the same answers.
 import { setTimeout as sleep } from "node:timers/promises";
+import { randomOf } from "@amqp/harness/random.ts";
 import { Fetch } from "@amqp/jetstream/internal";
 import { expect, it } from "vitest";
-import { randomOf } from "../../../../../e2e/random/torture/random.ts";
 import type { ConsumerState, PulledMessage } from "../../../../core/src/ports/jetstream.ts";
 import { setStage } from "../../../../core/test/queue/stage.ts";
 import { Nats } from "./server.ts";

@@ -1,6 +1,6 @@
 import { type Delivery, refuse } from "@amqp/core/ports";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../../e2e/harness/fake.ts";
 import { AckProof } from "../../../src/amqp091/channel/ack-proof.ts";
 
 const COUNTS = { name: "work", messages: 1, consumers: 0 };

@@ -1,8 +1,8 @@
 // The order of direct replies and the confirms of their channel.
 
 import { encodeProperties, FrameType, frame, methodFrame } from "@amqp/codec";
+import { fake } from "@amqp/harness/fake.ts";
 import { expect, it } from "vitest";
-import { fake } from "../../../../../e2e/harness/fake.ts";
 import { REPLY_TO, type Subscriber } from "../../../../core/src/ports/virtual-host.ts";
 import { HANDSHAKE, Peer, quietVerbs } from "../rig.ts";
 

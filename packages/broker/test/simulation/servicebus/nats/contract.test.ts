@@ -1,11 +1,11 @@
 // What the simulation of Service Bus assumes about NATS. Each row runs through `Store`, on the model and on a real nats-server.
 
+import { quietLog } from "@amqp/harness/fake.ts";
+import { startNats } from "@amqp/harness/nats-server.ts";
 import { type Delivery, Fetch } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { quietLog } from "../../../../../../e2e/harness/fake.ts";
-import { startNats } from "../../../../../../e2e/harness/nats-server.ts";
 import { type NewMessage, replacing } from "../../../../../servicebus/src/nats/batches.ts";
 import { Store } from "../../../../../servicebus/src/nats/store.ts";
 import { toCancellation } from "../../../../../servicebus/src/queue/schedule.ts";

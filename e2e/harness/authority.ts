@@ -3,7 +3,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryFolder } from "../harness/owned.ts";
+import { temporaryFolder } from "./owned.ts";
 
 /** Paths of PEM files. */
 export interface Pair {

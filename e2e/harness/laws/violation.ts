@@ -1,6 +1,6 @@
 // What a law says when it is broken.
 
-import type { Publish } from "../history.ts";
+import type { Publish } from "./history.ts";
 
 /** One breach, with what a reader needs to find it in the history. */
 export interface Violation {

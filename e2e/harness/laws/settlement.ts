@@ -1,8 +1,9 @@
 // The laws of what happens to a message after it was delivered: settled is settled, a second delivery says so, order is
 // kept, and in the end nothing is left.
-import type { Delivery, Fault, History, Publish } from "../history.ts";
-import { PRIORITY_QUEUES, QUORUM_QUEUES } from "../world.ts";
+
+import { PRIORITY_QUEUES, QUORUM_QUEUES } from "../../random/torture/world.ts";
 import { byId } from "./delivery.ts";
+import type { Delivery, Fault, History, Publish } from "./history.ts";
 import { forgottenUntil, isDisturbed } from "./lives.ts";
 import type { Spans } from "./spans.ts";
 import type { Violation } from "./violation.ts";

@@ -2,7 +2,7 @@
 // with it: within a second of the socket's end where nothing else happens, within 15 s where a gateway died, later only
 // by what NATS was away. A gateway that lost its lease (killed, stopped, or NATS away) may lose what its
 // connections own; even then nobody else may use it, but declare it anew.
-import type { Fault, History, Operation, Ownership } from "../history.ts";
+import type { Fault, History, Operation, Ownership } from "./history.ts";
 import { isOfNats, LEASE } from "./lives.ts";
 import type { Violation } from "./violation.ts";
 

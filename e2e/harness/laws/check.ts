@@ -1,5 +1,5 @@
 // All laws over one history, and the part of it that concerns one breach.
-import type { History, Operation } from "../history.ts";
+
 import {
   allMissing,
   byId,
@@ -10,6 +10,7 @@ import {
   whatStandsIsFound,
 } from "./delivery.ts";
 import { handedBackComesAgain } from "./handed-back.ts";
+import type { History, Operation } from "./history.ts";
 import { Losses } from "./lives.ts";
 import { exclusiveIsExclusive, ownersGone } from "./ownership.ts";
 import { Purges, purgeCountsWhatItTook, purgedIsGone } from "./purge.ts";

@@ -1,6 +1,6 @@
 // The law of transactions, all or nothing: either every message that one published is delivered and what it acknowledged never
 // comes again, or none is and all of that does. Where the client never learnt the outcome, one message that came tells it.
-import type { Delivery, History, Transaction } from "../history.ts";
+import type { Delivery, History, Transaction } from "./history.ts";
 import { forgottenUntil, isDisturbed } from "./lives.ts";
 import { grouped } from "./settlement.ts";
 import { LATE } from "./spans.ts";

@@ -1,6 +1,6 @@
 // The reference model of AMQP's bindings under uncertainty: when a queue, an exchange or a binding CERTAINLY stood, and
 // when it POSSIBLY stood, from operations of which only the moments of asking and of being answered are known.
-import type { History, Operation } from "../history.ts";
+import type { History, Operation } from "./history.ts";
 
 /** From and until, both included. */
 export interface Span {

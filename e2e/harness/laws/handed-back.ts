@@ -1,7 +1,8 @@
 // The law of what a client had and did not settle for good: requeued, or held when its channel, its connection or its
 // gateway ended, it comes again; a purge meanwhile spares it.
-import type { History } from "../history.ts";
+
 import { lastDeletion } from "./delivery.ts";
+import type { History } from "./history.ts";
 import { heldUntil, type Losses } from "./lives.ts";
 import type { Purges } from "./purge.ts";
 import { grouped } from "./settlement.ts";

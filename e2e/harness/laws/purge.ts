@@ -1,6 +1,6 @@
 // The laws of queue.purge: it takes what is ready and was confirmed before it began; it spares what clients hold, what is
 // published after it, and says how many it took. What was published meanwhile may go either way.
-import type { History, Operation, Publish } from "../history.ts";
+import type { History, Operation, Publish } from "./history.ts";
 import { goneBy, HEALED, isOfNats, NOTICED } from "./lives.ts";
 import { LATE } from "./spans.ts";
 import type { Missing, Violation } from "./violation.ts";

@@ -1,6 +1,6 @@
 // The torture's judge on constructed histories, as in delivery.test.ts: the laws of what happens after a delivery.
 import { describe, expect, it } from "vitest";
-import type { Delivery, History } from "../history.ts";
+import type { Delivery, History } from "./history.ts";
 import { delivery, fault, operation, publish, wrong } from "./made.ts";
 
 describe("settled is not delivered again", () => {

@@ -1,6 +1,6 @@
 // Splits a history at its storage fault. Messages published before the fault may be missing or come again afterwards.
 // Every law holds for the time before it, and for the messages published after it.
-import type { History, Operation, Ownership, StorageFailure } from "../history.ts";
+import type { History, Operation, Ownership, StorageFailure } from "./history.ts";
 
 /** No queue was drained by then, so no message counts as missing. */
 export function beforeFailure(history: History, { from }: StorageFailure): History {

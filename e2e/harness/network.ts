@@ -1,5 +1,5 @@
 // The network of a test cluster: a proxy on each route and before each client port, so that a server can be cut off.
-import { type Direction, startProxy, type TcpProxy } from "../../harness/proxy.ts";
+import { type Direction, startProxy, type TcpProxy } from "./proxy.ts";
 
 /**
  * `routes`: traffic to and from the peers is dropped. `reset`: the routes are closed too. `black-hole`: clients cannot reach the server

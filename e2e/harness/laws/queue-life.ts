@@ -1,7 +1,8 @@
 // The workload of the law of conservation: one queue is declared, filled, partly consumed, and ended in a drawn way.
 // The simulation and the torture test run it through their own clients.
-import { type Copy, type QueueLife, TOLERANCE_MS } from "./laws/conservation.ts";
-import type { Random } from "./random.ts";
+
+import type { Random } from "../random.ts";
+import { type Copy, type QueueLife, TOLERANCE_MS } from "./conservation.ts";
 
 export const ENDINGS = [
   "none",

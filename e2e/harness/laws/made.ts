@@ -1,4 +1,6 @@
 // Small constructed histories for the laws' tests: a right one, and its parts with one thing changed.
+
+import { check } from "./check.ts";
 import {
   type Delivery,
   emptyHistory,
@@ -8,8 +10,7 @@ import {
   type Operation,
   type Ownership,
   type Publish,
-} from "../history.ts";
-import { check } from "./check.ts";
+} from "./history.ts";
 
 export const RIGHT = { message: "m1", queue: "q" };
 

@@ -1,6 +1,6 @@
 // What a consumer's life says of messages that are not seen: how long one may be in its hands or on the way back from it,
 // and until when one may be lost with it.
-import type { Delivery, Fault, History, Life, Publish } from "../history.ts";
+import type { Delivery, Fault, History, Life, Publish } from "./history.ts";
 
 /** How long a gateway that is not disturbed takes to notice and put back, milliseconds. */
 export const NOTICED = 1_000;

@@ -1,8 +1,8 @@
 // The torture's judge on constructed histories: a right one passes, and each law of where messages go is broken once by
 // one that differs from it in one thing. A judge that cannot say "guilty" would make every torture run green.
 import { describe, expect, it } from "vitest";
-import type { History, Operation, Publish } from "../history.ts";
 import { check, explain } from "./check.ts";
+import type { History, Operation, Publish } from "./history.ts";
 import { delivery, operation, publish, RIGHT, right, unknown, wrong } from "./made.ts";
 import { keyMatches, LATE } from "./spans.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Fault } from "../history.ts";
+import type { Fault } from "./history.ts";
 import { nothingStalls } from "./stalls.ts";
 
 const line = (seconds: number, msg: string, queue = "q") => ({

@@ -1,7 +1,7 @@
 // The torture's judge on constructed histories, as in delivery.test.ts: what may be lost with a consumer without
 // acknowledgement, and what may not.
 import { describe, expect, it } from "vitest";
-import type { Delivery, History, Life } from "../history.ts";
+import type { Delivery, History, Life } from "./history.ts";
 import { delivery, fault, life, publish, wrong } from "./made.ts";
 
 const LOST = "confirmed is delivered";

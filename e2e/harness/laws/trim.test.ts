@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { emptyHistory } from "../history.ts";
+import { emptyHistory } from "./history.ts";
 import { wantedIsNotTrimmed } from "./trim.ts";
 
 it("is broken by one message that a reader did not get", () => {

@@ -1,6 +1,6 @@
 // The law of the trim: whoever wants a message of the stream gets it. That nothing stays which nobody wants is nothingIsLeft's
 // (settlement.ts), at the end.
-import type { History } from "../history.ts";
+import type { History } from "./history.ts";
 import type { Violation } from "./violation.ts";
 
 export function wantedIsNotTrimmed({ reading }: History): Violation[] {

@@ -1,6 +1,6 @@
 // The laws of where a message goes: confirmed is delivered, to the queues that were bound and to no other, and what comes
 // is what was published.
-import type { Delivery, History, Publish } from "../history.ts";
+import type { Delivery, History, Publish } from "./history.ts";
 import type { Losses } from "./lives.ts";
 import type { Purges } from "./purge.ts";
 import { LATE, type Spans } from "./spans.ts";
