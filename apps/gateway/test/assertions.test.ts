@@ -7,7 +7,7 @@ import { startNats } from "@amqp/harness/nats-server.ts";
 import { Count, takeFailedAssertions } from "@amqp/util";
 import { connect, type GetMessage } from "amqplib";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { Ledger } from "../../../packages/core/src/queue/state/ledger.ts";
+import { UnsettledMap } from "../../../packages/core/src/queue/state/unsettled-map.ts";
 import { Quota } from "../../../packages/protocols/src/server/quota.ts";
 
 const BODIES = [..."0123456789"];
@@ -23,7 +23,7 @@ describe.each([
   ["hip", "classic"],
   ["rabbitmq", "classic"],
   ["rabbitmq", "quorum"],
-])("a ledger that has lost three of ten messages (%s, %s)", (profile, type) => {
+])("an unsettled map that has lost three of ten messages (%s, %s)", (profile, type) => {
   async function damage() {
     const env = { AMQP_PROFILE: profile, NATS_URL: (await startNats()).url };
     const gateway = await bootGateway({ env });
@@ -31,10 +31,10 @@ describe.each([
     await channel.assertQueue("q", { arguments: { "x-queue-type": type } });
     for (const body of BODIES) channel.sendToQueue("q", Buffer.from(body), { persistent: true });
     await channel.waitForConfirms();
-    const hold = vi.spyOn(Ledger.prototype, "hold");
+    const hold = vi.spyOn(UnsettledMap.prototype, "hold");
     const held: GetMessage[] = [];
     for (const _ of BODIES) held.push((await channel.get("q")) as GetMessage);
-    const { entries } = hold.mock.contexts.at(-1) as Ledger;
+    const { entries } = hold.mock.contexts.at(-1) as UnsettledMap;
     for (const sequence of [...entries.keys()].slice(2, 5)) entries.delete(sequence);
     return { env, gateway, channel, held };
   }

@@ -317,7 +317,7 @@ it("a misspelled routing key and a missing dead-letter exchange: the printed bin
   });
   for (const exchange of ["events", "innocent.unheard"]) await channel.assertExchange(exchange, "topic");
   for (const key of ["invoice.paid", "parcel.created"]) await channel.bindQueue("parcels", "events", key);
-  await work("sorter", "parcels", (channel, message) => channel.reject(message, false));
+  await work("streamReader", "parcels", (channel, message) => channel.reject(message, false));
   await work("archive", "kept");
   const other = await open("innocent.publisher");
   repeat(async () => {

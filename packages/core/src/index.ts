@@ -15,9 +15,9 @@ export { allMatches, compilePattern, firstMatch, PatternTooSlow, runInTime } fro
 export { QueueTraffic } from "./queue/client/traffic.ts";
 export { SYSTEM_CLOCK } from "./queue/clock.ts";
 export { RenewalPace } from "./queue/renewal-pace.ts";
-export { Sorter } from "./reader/sorter.ts";
+export { StreamReader } from "./reader/stream-reader.ts";
 export type { Keep } from "./retention/trim-pace.ts";
 export { isCheckpointSubject } from "./storage/checkpoints.ts";
 export { HeaderScan } from "./storage/header-scan.ts";
-export { type Namespace, NamespacedJetStream, rpcScope, toNamespace, withOwnStream } from "./storage/namespace.ts";
 export { withSharedWatch } from "./storage/shared-watch.ts";
+export { rpcScope, TenantJetStream, type TenantScope, toTenantScope, withOwnStream } from "./storage/tenant.ts";

@@ -36,7 +36,7 @@ export interface Rig {
 
 /** What stands between a broker and its NATS server, for tests that delay it or end it. */
 export interface Between {
-  /** `amqp` unless said: a namespace's own. */
+  /** `amqp` unless said: a tenant's own. */
   readonly root?: string;
   js?(js: JetStream): JetStream;
   trims?(stream: TrimmedStream): TrimmedStream;

@@ -62,7 +62,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "word-ignored": [["gateways/reader-states.ts", "await this.ask(queues, end)", "[]"]],
   "backlog-flagged": [["owner/checkpoint-writer.ts", "announced?.ahead", "undefined"]],
   "allowance-exceeded": [["reader/allowance.ts", "Math.min(ahead, MIN_AHEAD)", "MIN_AHEAD"]],
-  "end-unreached": [["reader/sorter.ts", "await this.facts.search(", "void ("]],
+  "end-unreached": [["reader/stream-reader.ts", "await this.facts.search(", "void ("]],
   "trimmed-returns": [["reader/takeover.ts", "firstSequence - 1,", ""]],
   "late-checkpoint": [["storage/checkpoints.ts", ".seenUpTo === message.sequence", " && false"]],
   "cut-vouches": [["storage/checkpoints.ts", "wasCut?.();", ""]],
@@ -74,7 +74,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "slice-unpaced": [["client/deliveries.ts", "this.#owner.paceSlices();", ""]],
   "body-reread": [["state/pull-policy.ts", "?.isEvicted === true", "?.message === undefined"]],
   "gap-occupied": [["reader/seek.ts", "return [...occupied];", "return [];"]],
-  "filter-outdated": [["reader/sorter.ts", "feed.lane?.dropFilters();", ""]],
+  "filter-outdated": [["reader/stream-reader.ts", "feed.lane?.dropFilters();", ""]],
   "filter-joined": [["reader/lane.ts", "this.#filteredUpTo = message.sequence", "undefined"]],
   "range-lost": [["reader/reader-storage.ts", "level.passed(message.sequence - 1)", "undefined"]],
 };

@@ -37,7 +37,7 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
   },
 
   "a lane with too many filters reads whole exchanges, and so no checkpoints": async () => {
-    setLimit("reader/sorter.ts MAX_LANE_FILTERS", 2);
+    setLimit("reader/stream-reader.ts MAX_LANE_FILTERS", 2);
     const { site, client, received } = await filterLane(["one", "other"]);
     const filters = [...site.nats.cursors].flatMap(({ spec }) => spec.filters).filter((filter) => filter !== ">");
     deepStrictEqual(

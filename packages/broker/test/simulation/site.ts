@@ -3,9 +3,9 @@
 import type { Disturbance } from "@amqp/harness/laws/conservation.ts";
 import { emptyHistory, type Fault, type History } from "@amqp/harness/laws/history.ts";
 import { newBudgets } from "../../../core/src/host/local-gateway.ts";
-import { Sorter } from "../../../core/src/reader/sorter.ts";
+import { StreamReader } from "../../../core/src/reader/stream-reader.ts";
 import { HeaderScan } from "../../../core/src/storage/header-scan.ts";
-import { type Namespace, toNamespace } from "../../../core/src/storage/namespace.ts";
+import { type TenantScope, toTenantScope } from "../../../core/src/storage/tenant.ts";
 import {
   inNamespace,
   type OpenVirtualHost,
@@ -97,7 +97,7 @@ export class Gateway {
       replies,
       usedHeapBytes: () => this.#site.heapMib() * 2 ** 20,
       budgets: newBudgets(),
-      sorter: new Sorter(jetstream, log),
+      streamReader: new StreamReader(jetstream, log),
       headerScan: new HeaderScan(jetstream),
       // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
       monitored: { add: () => () => undefined } as unknown as VirtualHostOptions["monitored"],
@@ -113,7 +113,7 @@ export class Gateway {
       serving: () => this.#isStopping || this.#site.gateways.push(this),
     });
     for (const name of tenants) {
-      const namespace = toNamespace(name) as Namespace;
+      const namespace = toTenantScope(name) as TenantScope;
       const { tenantLeases, purgeFence, gatewayLeases, leaseWatch } = root.virtualHost;
       const storage = {
         virtualHost: whole,

@@ -10,7 +10,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "owner/backlog-reader.ts": { BATCH_MESSAGES: [1, 3] },
   "consumer/consumer-storage.ts": { SKIP_MIN_MESSAGES: [3] },
   "consumer/pending-count.ts": { SEARCH_MAX_MESSAGES: [1], SEARCH_MAX_SEQUENCES: [5] },
-  "reader/sorter.ts": {
+  "reader/stream-reader.ts": {
     MAX_LANES: [2],
     MAX_LANE_FILTERS: [2, 4],
     NEAR_SEQUENCES: [0, 3],
@@ -28,7 +28,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "reader/feed-count.ts": { COUNT_COST_MESSAGES: [3], MIN_LISTED_MESSAGES: [0] },
   "reader/reader-storage.ts": { SKIP_MIN_MESSAGES: [3], IDLE_MIN_SEQUENCES: [10], IDLE_SEQUENCES_PER_FEED: [1] },
   "owner/gateways.ts": { WINDOW_BYTES: [40] },
-  "state/ledger.ts": { MAX_CACHED_BYTES: [1, 2_000] },
+  "state/unsettled-map.ts": { MAX_CACHED_BYTES: [1, 2_000] },
   "state/pull-policy.ts": { MAX_CREDIT: [2, 5], REMOVAL_BATCH: [1, 3] },
   "state/queue-state.ts": { MAX_SMALL_QUEUE_MESSAGES: [1, 2], MAX_DYING: [1, 3] },
   "state/takeover-steps.ts": { DENSE_SPAN: [0] },

@@ -221,7 +221,7 @@ export class JetStreamListeners implements JetStreamListener {
   #isFull: boolean = false;
   #isLeaderless: boolean = false;
 
-  /** `prefix`: the namespace's prefix of consumer names; empty without a namespace. */
+  /** `prefix`: the tenant's prefix of consumer names; empty without a tenant. */
   join(listener: JetStreamListener, prefix = ""): void {
     this.#joined.set(listener, prefix);
     if (this.#isAway) listener.disconnected();
@@ -238,7 +238,7 @@ export class JetStreamListeners implements JetStreamListener {
   }
 
   /**
-   * Notifies the virtual host that the consumer belongs to. One without a namespace ignores consumers that are not its queues.
+   * Notifies the virtual host that the consumer belongs to. One without a tenant ignores consumers that are not its queues.
    */
   consumerLeaderChanged(consumer: string): void {
     for (const [listener, prefix] of this.#joined)

@@ -19,7 +19,7 @@ import {
 } from "@amqp/translator";
 import { checkExchangeKind, HEADERS_EXCHANGES, type Profile } from "../ports/profile.ts";
 import { type Refusal, refuse, refuseFault } from "../refusals.ts";
-import { checkEscapedName } from "../storage/namespace.ts";
+import { checkEscapedName } from "../storage/tenant.ts";
 
 /** The prefix of names that only the broker assigns (AMQP 3.1.2, 3.1.3). */
 const RESERVED_PREFIX = "amq.";

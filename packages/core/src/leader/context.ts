@@ -42,7 +42,7 @@ export interface LeaderContext {
   readonly isConnected: (connection: string) => boolean;
   readonly election: LeaderElection;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
-  /** The prefix of a namespace's keys in the whole bucket. */
+  /** The prefix of a tenant's keys in the whole bucket. */
   readonly keyPrefix?: string | undefined;
   readonly purgeFence: PurgeFence;
   /** Ends when the gateway begins to stop. */

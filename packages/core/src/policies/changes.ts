@@ -3,7 +3,7 @@ import type { Policy, Settings } from "@amqp/topology";
 import { parseAge, type QueueSetting, queueSettings, type SettingValue } from "@amqp/topology";
 import type { SettingsChange } from "../ports/settings-change.ts";
 import { type Refusal, refuse } from "../refusals.ts";
-import { toNamespace } from "../storage/namespace.ts";
+import { toTenantScope } from "../storage/tenant.ts";
 import { compilePattern } from "./patterns.ts";
 
 type Validator = (value: unknown) => boolean;
@@ -51,7 +51,7 @@ export function checkSettingsChange(change: SettingsChange): Refusal | undefined
   }
   if ("set" in change && !(isShortString(change.set.name) && /^\P{Cc}+$/u.test(change.set.name)))
     text = "the name must have 1 to 255 bytes and no control characters";
-  if ("add" in change && toNamespace(change.add, "rabbitmq") === undefined)
+  if ("add" in change && toTenantScope(change.add, "rabbitmq") === undefined)
     text = "the name of the virtual host is empty, too long, or has control characters";
   return text === undefined ? undefined : refuse("invalid-setting", { text });
 }

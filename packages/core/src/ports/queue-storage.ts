@@ -40,10 +40,10 @@ export function storageOf(queue: StorageFields | undefined): QueueStorage | unde
   return { kind: "replicated", epoch, isConverting, server };
 }
 
-const TRAITS: Readonly<Record<StorageKind, { readonly usesReader: boolean; readonly isVolatile: boolean }>> = {
-  replicated: { usesReader: false, isVolatile: false },
-  memory: { usesReader: false, isVolatile: true },
-  reader: { usesReader: true, isVolatile: true },
+const TRAITS: Readonly<Record<StorageKind, { readonly usesReader: boolean; readonly isUnreplicated: boolean }>> = {
+  replicated: { usesReader: false, isUnreplicated: false },
+  memory: { usesReader: false, isUnreplicated: true },
+  reader: { usesReader: true, isUnreplicated: true },
 };
 
 /** Whether the queue has no consumer, and its owner gets its messages from the gateway's reader. */
@@ -52,8 +52,8 @@ export function usesReader(queue: StorageFields | undefined): boolean {
 }
 
 /** Whether the queue's position may be in memory only, so that its loss is routine. */
-export function isVolatile(queue: StorageFields): boolean {
-  return TRAITS[storageOf(queue).kind].isVolatile;
+export function isUnreplicated(queue: StorageFields): boolean {
+  return TRAITS[storageOf(queue).kind].isUnreplicated;
 }
 
 export function storesCheckpoints(queue: StorageFields | undefined): boolean {

@@ -218,7 +218,7 @@ export class Claim {
   }
 
   #drop(handover: Handover | undefined): void {
-    this.removedBefore += this.owner?.state.ledger.removed ?? 0;
+    this.removedBefore += this.owner?.state.unsettled.removed ?? 0;
     this.owner = undefined;
     this.#handover = handover ?? this.#handover;
     for (const [gateway, { id }] of this.#served) this.#refuse(gateway, id);

@@ -11,7 +11,7 @@ import type { JetStream } from "../ports/jetstream.ts";
 import type { Delivery, PropertyCodec } from "../ports/message.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { Retry } from "../ports/virtual-host.ts";
-import type { Sorter } from "../reader/sorter.ts";
+import type { StreamReader } from "../reader/stream-reader.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import type { CheckpointPace } from "./checkpoint-pace.ts";
 import type { Clock } from "./clock.ts";
@@ -24,7 +24,7 @@ export interface QueueContext {
   readonly jetstream: JetStream;
   readonly headerScan: HeaderScan;
   readonly renewals: RenewalPace;
-  readonly sorter: Sorter;
+  readonly streamReader: StreamReader;
   readonly topology: Topology;
   readonly peers: Peers;
   readonly clock: Clock;

@@ -40,7 +40,7 @@ export class Feed {
   spacing: number = 0;
   /** Whether the owner has consumers or other demand, so that it is going to take what is listed. */
   isConsumed: boolean = false;
-  /** The following fields belong to the sorter. */
+  /** The following fields belong to the stream reader. */
   lane: Lane<Feed> | undefined;
   filters: readonly string[] = [];
   isWanted: boolean = false;

@@ -41,7 +41,7 @@ export class Lane<Member> {
   readonly reader: Reader<PulledMessage>;
   /** Its feeds have been offered every message up to this sequence. */
   position: number;
-  /** The cost of the reads since the sorter last reviewed the lane, in small messages. */
+  /** The cost of the reads since the stream reader last reviewed the lane, in small messages. */
   work: number = 0;
   /** The position at that review. */
   reviewedAt: number;

@@ -1,7 +1,7 @@
 /**
  * The proof on which every deletion rests: a complete view of who needs which messages. Only a view can delete.
  *
- * The order of the reads makes it safe: the stream's end, then the records of all namespaces, then the consumers. See
+ * The order of the reads makes it safe: the stream's end, then the records of all tenants, then the consumers. See
  * docs/contributors/design/trim.md.
  */
 import { fittedName } from "@amqp/jetstream/util";
@@ -10,7 +10,7 @@ import { forEachConcurrently } from "@amqp/util";
 import type { RecordedQueue } from "../gateways/reader-states.ts";
 import { NO_CHECKPOINT, settledUpTo } from "../ports/checkpoint.ts";
 import { type ConsumerState, type StreamState, splitConsumerName, type TrimmedStream } from "../ports/jetstream.ts";
-import { isVolatile, type QueueStorage, storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
+import { isUnreplicated, type QueueStorage, storageOf, storesCheckpoints } from "../ports/queue-storage.ts";
 import { checkpointSubject, mayHideOthers, readCheckpoint } from "../storage/checkpoints.ts";
 import { isLostFromMemory } from "../storage/consumer-state.ts";
 import { HeaderScan, visitedPrefixes } from "../storage/header-scan.ts";
@@ -183,7 +183,7 @@ export class RetentionView {
     return this.consumers
       .flatMap(({ queue: name, queueId }) => {
         const recorded = missing.has(name) ? findQueue(topology, name, queueId) : undefined;
-        return recorded === undefined || isVolatile(recorded.queue) ? [] : name;
+        return recorded === undefined || isUnreplicated(recorded.queue) ? [] : name;
       })
       .sort();
   }
@@ -315,7 +315,7 @@ async function storedPosition({ jetstream }: RetentionContext, { queue, namespac
   );
 }
 
-/** Consumer name → queue, for all namespaces on this stream. */
+/** Consumer name → queue, for all tenants on this stream. */
 function readyQueues(topology: Topology): Map<string, Queue> {
   const queues = new Map<string, Queue>();
   const add = (prefix: string, all: Iterable<Queue>): void => {

@@ -12,7 +12,7 @@ import { ROOT } from "@amqp/translator";
 import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../ports/checkpoint.ts";
 import type { StreamReader, WholeMessage } from "../ports/jetstream.ts";
 import type { QueueStorage } from "../ports/queue-storage.ts";
-import { OWN_STREAM_ROOT } from "./namespace.ts";
+import { OWN_STREAM_ROOT } from "./tenant.ts";
 
 /** No exchange has this name, since none contains a `$`. */
 const TOKEN = "$pos";

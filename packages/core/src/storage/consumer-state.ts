@@ -1,7 +1,7 @@
 import type { Queue, ServerRun, Topology } from "@amqp/topology";
 import { atMost } from "@amqp/util";
 import { type ConsumerState, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
-import { isVolatile, storageOf } from "../ports/queue-storage.ts";
+import { isUnreplicated, storageOf } from "../ports/queue-storage.ts";
 import { shownName } from "../ports/shown-name.ts";
 
 const USUAL_ANSWER_MS = 100;
@@ -91,7 +91,7 @@ export async function readConsumerState(
   // A pull would skip messages. The leader restores the filters, or rebuilds the consumer.
   const isParked = state?.filters[0] === parkedFilter(topology.root);
   if ((state !== undefined && !isParked) || before?.state !== "ready") return state;
-  if (repair !== undefined && isVolatile(before)) {
+  if (repair !== undefined && isUnreplicated(before)) {
     await repair(name);
     return await readConsumerState(context, name);
   }

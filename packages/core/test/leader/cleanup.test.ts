@@ -45,7 +45,7 @@ test("a cursor whose narrowing failed is narrowed later", async () => {
   await close();
 });
 
-// On a cluster a cursor's leader may have heard less of the log than was confirmed; in a tenant's namespace as anywhere.
+// On a cluster a cursor's leader may have heard less of the log than was confirmed; in a tenant's tenant as anywhere.
 test.each(["amqp", "amqp.@acme"])(
   "a filter is not narrowed past messages that NATS has not counted yet, below %s",
   async (root) => {

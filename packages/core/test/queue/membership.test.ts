@@ -45,7 +45,7 @@ it.for([
     const readMessage = vi.fn().mockResolvedValue(fate === "stored" ? {} : undefined);
     if (fate === "unanswered") readMessage.mockRejectedValue(new Error("away"));
     const [loaded, unreadable] = [vi.fn(), vi.fn()];
-    const parts = { state: { ledger: { has }, loaded }, jetstream: { readMessage }, hasEnded: () => false };
+    const parts = { state: { unsettled: { has }, loaded }, jetstream: { readMessage }, hasEnded: () => false };
     const [{ status }] = await Promise.allSettled([
       loadSome(fake(parts), fake({ unreadable }), fake([{ sequence: 1, message: undefined }]), () => true),
     ]);

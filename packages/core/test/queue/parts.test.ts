@@ -6,28 +6,28 @@ import { decodeFrame, Link, TO_GATEWAY, TO_OWNER } from "../../src/queue/link.ts
 import type { GatewayEvent, OwnerEvent } from "../../src/queue/protocol.ts";
 import { Consumers } from "../../src/queue/state/consumers.ts";
 import { Entry, Level } from "../../src/queue/state/entities.ts";
-import { Ledger } from "../../src/queue/state/ledger.ts";
 import { RecentAcks } from "../../src/queue/state/recent-acks.ts";
 import { Turns } from "../../src/queue/state/turns.ts";
+import { UnsettledMap } from "../../src/queue/state/unsettled-map.ts";
 import { type FilterInterval, segmentsAbove } from "../../src/storage/stream-search.ts";
 
 const taker = (wanted: number, priority = 0) => ({ priority, wanted, hasRoom: true });
 type Taker = ReturnType<typeof taker>;
 
-describe("Ledger", () => {
+describe("UnsettledMap", () => {
   const MIB = 1024 * 1024;
   const body = Buffer.alloc(MIB - 512);
   const nothing = () => undefined;
 
   function filled(shared: { bytes: number }) {
     const consumers = new Consumers({ isSingleActive: false, isRanked: false }, nothing);
-    const ledger = new Ledger(consumers, new RecentAcks(), { settle: nothing, deadLetter: nothing });
-    ledger.share(shared);
+    const unsettled = new UnsettledMap(consumers, new RecentAcks(), { settle: nothing, deadLetter: nothing });
+    unsettled.share(shared);
     const level = new Level("q", 0);
     const entries = Array.from({ length: 40 }, (_, sequence) => {
       const entry = new Entry(level, sequence);
-      ledger.add(entry);
-      ledger.cache(entry, {
+      unsettled.add(entry);
+      unsettled.cache(entry, {
         sequence,
         time: 1,
         subject: "",
@@ -38,21 +38,21 @@ describe("Ledger", () => {
       });
       return entry;
     });
-    return { ledger, entries, cached: entries.filter(({ message }) => message !== undefined).length };
+    return { unsettled, entries, cached: entries.filter(({ message }) => message !== undefined).length };
   }
 
   it("caches within the budgets of a queue and of the process", () => {
     const shared = { bytes: 0 };
     const queues = Array.from({ length: 10 }, () => filled(shared));
     expect(queues.map(({ cached }) => cached)).toEqual([32, 32, 32, 32, 32, 32, 32, 32, 1, 1]);
-    for (const { ledger } of queues.splice(5)) ledger.share({ bytes: 0 });
-    for (const { ledger, entries } of queues) for (const entry of entries) ledger.forget(entry);
+    for (const { unsettled } of queues.splice(5)) unsettled.share({ bytes: 0 });
+    for (const { unsettled, entries } of queues) for (const entry of entries) unsettled.forget(entry);
     expect(shared.bytes).toBe(0);
   });
 
   it("forgets the oldest amended properties above their budget", () => {
-    const { ledger, entries } = filled({ bytes: 0 });
-    for (const entry of [...entries, ...entries.slice(0, 1)]) ledger.amend(entry, Buffer.alloc(MIB));
+    const { unsettled, entries } = filled({ bytes: 0 });
+    for (const entry of [...entries, ...entries.slice(0, 1)]) unsettled.amend(entry, Buffer.alloc(MIB));
     const kept = entries.filter(({ properties }) => properties !== undefined);
     expect(kept.map(({ sequence }) => sequence)).toEqual([0, 33, 34, 35, 36, 37, 38, 39]);
   });

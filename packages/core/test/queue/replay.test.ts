@@ -22,7 +22,7 @@ function stage(change: object = {}) {
   };
   const progress = {
     epoch: scene.epoch,
-    isVolatile: true,
+    isUnreplicated: true,
     changes: 0,
     checkpoint: { settled: [[0, 5]], seenUpTo: 8 },
     learnSettled: vi.fn(),
@@ -34,7 +34,7 @@ function stage(change: object = {}) {
     state: { checkpoint: vi.fn() },
     peers: { suspectUpTo: async () => 20 },
     topology: { sync: vi.fn(), fleet: () => scene, queue: () => scene, root: "amqp" },
-    sorter: { facts: { committed: { read: async () => new Set([7]) } } },
+    streamReader: { facts: { committed: { read: async () => new Set([7]) } } },
   };
   const flagged = vi.fn();
   const replay = new Replay(fake(parts), fake(level), fake({ flagged }));

@@ -21,7 +21,7 @@ import type { Peers } from "../../src/queue/queue-context.ts";
 import { RecoveryBudget } from "../../src/queue/recovery-budget.ts";
 import { RenewalPace } from "../../src/queue/renewal-pace.ts";
 import { StepPace } from "../../src/queue/step-pace.ts";
-import { Sorter } from "../../src/reader/sorter.ts";
+import { StreamReader } from "../../src/reader/stream-reader.ts";
 import { HeaderScan } from "../../src/storage/header-scan.ts";
 import { silentCodec } from "../codec.ts";
 
@@ -254,7 +254,7 @@ export class Cursor {
       topology: site.topology,
       peers,
       clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
-      sorter: new Sorter(jetstream, QUIET),
+      streamReader: new StreamReader(jetstream, QUIET),
       headerScan: new HeaderScan(jetstream),
       renewals: new RenewalPace(jetstream, SYSTEM_CLOCK),
       recoveries: new RecoveryBudget(SYSTEM_CLOCK),

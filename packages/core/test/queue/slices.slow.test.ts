@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Delivery } from "../../src/ports/message.ts";
-import { Ledger } from "../../src/queue/state/ledger.ts";
+import { UnsettledMap } from "../../src/queue/state/unsettled-map.ts";
 import { Client, numberOf, numbers, requeue } from "./client.ts";
 import { until } from "./site.ts";
 import { setStage } from "./stage.ts";
@@ -11,9 +11,9 @@ const COUNT = 12_000;
 /** Counts the calls of a transition in each turn of the event loop. */
 function countByTurn(transition: "restore" | "forget"): readonly number[] {
   const counts: number[] = [];
-  const original = Ledger.prototype[transition];
+  const original = UnsettledMap.prototype[transition];
   let calls = 0;
-  const spy = vi.spyOn(Ledger.prototype, transition).mockImplementation(function (this: Ledger, entry) {
+  const spy = vi.spyOn(UnsettledMap.prototype, transition).mockImplementation(function (this: UnsettledMap, entry) {
     if (calls++ === 0)
       setImmediate(() => {
         counts.push(calls);

@@ -152,7 +152,7 @@ describe("a handover", () => {
       name: "q",
       flaggedUpTo: 2,
       highestDelivered: 9,
-      progress: { isVolatile: false },
+      progress: { isUnreplicated: false },
       consumer: { created: undefined },
     };
     const entries = new Map([
@@ -171,7 +171,7 @@ describe("a handover", () => {
         }),
       ],
     ]);
-    const state = { marks: new Map(), deaths: [], levels: [level], ledger: { entries } };
+    const state = { marks: new Map(), deaths: [], levels: [level], unsettled: { entries } };
     expect(toHandover({ name: "q", id: 1 }, fake(state), new Map(), { isExact })).toMatchObject(expected);
   });
 
@@ -181,7 +181,7 @@ describe("a handover", () => {
     ["belongs to another consumer", ["q", 7, 2, "other"], 9, false],
     ["belongs to another priority", ["high", 7, 2, "first"], 9, false],
   ] as const)("limits the redelivered flags only if it is current: it %s", ([, position, flaggedUpTo, knowsCounts]) => {
-    const level = { name: "q", progress: { isVolatile: false }, inherited: vi.fn() };
+    const level = { name: "q", progress: { isUnreplicated: false }, inherited: vi.fn() };
     inherit(
       fake(level),
       fake({ deliveredSequence: 7, delivered: 9, created: "first" }),
@@ -200,7 +200,7 @@ it.for([
   "a message is settled only if its dead letter is stored (stored: %s, still held: %s)",
   async ([isStored, isHeld, calls]) => {
     const [deadLettered, add, has] = [vi.fn(), vi.fn(), vi.fn().mockReturnValue(true)];
-    const state = { policy: { deadLetter: {} }, ledger: { has }, deadLettered, isCongested: false };
+    const state = { policy: { deadLetter: {} }, unsettled: { has }, deadLettered, isCongested: false };
     const parts = {
       state,
       topology: { root: "amqp" },
@@ -254,7 +254,7 @@ describe("an owner", () => {
     const state = {
       levels: [],
       consumers: { size: 0 },
-      ledger: { entries: new Map(), entriesOf: () => [], sequencesOf: () => [] },
+      unsettled: { entries: new Map(), entriesOf: () => [], sequencesOf: () => [] },
       sessions: { remove: () => true },
       purge: () => 0,
       endPurge: vi.fn(),

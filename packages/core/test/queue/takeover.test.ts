@@ -49,19 +49,19 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
         },
       }),
     };
-    const ledger = { entries, entriesOf: () => [...entries.values()] };
+    const unsettled = { entries, entriesOf: () => [...entries.values()] };
     const parts = {
       clock,
       jetstream,
       acks: { all: acks },
       topology: { queue: vi.fn(), root: "amqp" },
-      state: { ledger },
+      state: { unsettled },
     };
     const level = {
       name: "q",
       position: 0,
       highestDelivered: 0,
-      progress: { checkpoint: NO_CHECKPOINT, isVolatile: false },
+      progress: { checkpoint: NO_CHECKPOINT, isUnreplicated: false },
       ready: [],
       deferred: [],
       takeDeferred: () => [],
@@ -131,7 +131,7 @@ describe("the takeover of a consumer that has delivered 3 to 5", () => {
   it.for([
     { position: 6 },
     { highestDelivered: 6 },
-    { progress: { checkpoint: { settled: [[5, 6]] }, isVolatile: false } },
+    { progress: { checkpoint: { settled: [[5, 6]] }, isUnreplicated: false } },
   ])("pulls a delivery again that the server has forgotten, by %j", async (fields) => {
     const { requeued, run } = stage({ known: [3, 4, 5], fields });
     requeued.push(6, 7);
@@ -208,7 +208,7 @@ describe("the takeover of a queue of the reader", () => {
       isActive: true,
       unread: [] as number[],
       allowance: { inherit: vi.fn(), spend: vi.fn() },
-      census: vi.fn(),
+      awaitHeldReports: vi.fn(),
       bindingChanged: vi.fn(),
       takeFirst() {
         feed.takenUpTo = feed.sequences.first++;
@@ -231,9 +231,9 @@ describe("the takeover of a queue of the reader", () => {
       jetstream: { lastOn: vi.fn(), readMessage: vi.fn() },
       topology: { root: "amqp", sync: vi.fn(), queue: () => ({ from }) },
       peers: { suspectUpTo: async () => 12 },
-      sorter: { facts, add: vi.fn(), reach: vi.fn() },
+      streamReader: { facts, add: vi.fn(), reach: vi.fn() },
       conditions: { until: async (condition: () => boolean) => condition() },
-      state: { deaths, takeoverCompleted, ledger: { entriesOf: () => reported.map((sequence) => ({ sequence })) } },
+      state: { deaths, takeoverCompleted, unsettled: { entriesOf: () => reported.map((sequence) => ({ sequence })) } },
     };
     return { parts, storage, facts, settled, takeoverCompleted, run: () => takeOver(fake(parts), fake(storage)) };
   }
@@ -259,7 +259,7 @@ describe("the takeover of a queue of the reader", () => {
   ])("with %j starts above %i", async ([scene, position]) => {
     const { storage, facts, run } = stage(scene);
     await run();
-    expect(storage.census).toHaveBeenCalledBefore(facts.read);
+    expect(storage.awaitHeldReports).toHaveBeenCalledBefore(facts.read);
     expect(storage.feed.moveTo.mock.calls).toEqual([[position]]);
     expect(storage.allowance.inherit).toHaveBeenCalledWith(undefined, 12);
   });
@@ -290,7 +290,9 @@ describe("the takeover of a queue of the reader", () => {
     ],
   ])("with %j takes the messages up to %i, and learns of acknowledgements meanwhile", async ([scene, end]) => {
     const { parts, storage, settled, run } = stage(scene);
-    parts.sorter.reach.mockRejectedValue(new Error("read twice")).mockImplementationOnce(() => parts.acks.all.push(9));
+    parts.streamReader.reach
+      .mockRejectedValue(new Error("read twice"))
+      .mockImplementationOnce(() => parts.acks.all.push(9));
     await run();
     expect(storage.feed.takenUpTo).toBe(end);
     expect(settled).toContain(9);

@@ -246,7 +246,7 @@ describe("takeovers", () => {
   it("does not take back a reported message below the position", () => {
     const queue = new TestQueue();
     queue.state.takeoverCompleted(queue.level(), recovered);
-    expect([...queue.join({ held: [report(9), report(10)] }).state.ledger.entries.keys()]).toEqual([10]);
+    expect([...queue.join({ held: [report(9), report(10)] }).state.unsettled.entries.keys()]).toEqual([10]);
   });
 
   it("forgets reported messages that JetStream no longer has, and removes committed ones", () => {
@@ -254,7 +254,7 @@ describe("takeovers", () => {
       .join({ held: [report(3), report(7)] })
       .arrive(3);
     queue.state.takeoverCompleted(queue.level(), { ...recovered, committed: new Set([1, 3]) });
-    expect([...queue.state.ledger.entries.keys()].sort()).toEqual([2, 3]);
+    expect([...queue.state.unsettled.entries.keys()].sort()).toEqual([2, 3]);
     expect(queue.level().takeDeferred()).toMatchObject([{ entry: { sequence: 1 }, how: "ack" }]);
     expect([queue.settled, queue.level().position, queue.remote.held]).toEqual([[], 9, 1]);
   });
@@ -281,9 +281,9 @@ describe("takeovers", () => {
       const level = queue.level(1, progress);
       queue.state.takeoverNeeded(level);
       queue.join({ settled: [{ ...settlement(1, outcome), level: level.name }] });
-      expect(queue.state.ledger.entries.size).toBe(1);
+      expect(queue.state.unsettled.entries.size).toBe(1);
       queue.arrive([{ priority: 1 }]);
-      expect([queue.state.ledger.entries.size, queue.dead]).toEqual([0, []]);
+      expect([queue.state.unsettled.entries.size, queue.dead]).toEqual([0, []]);
     },
   );
 
@@ -342,7 +342,10 @@ describe("takeovers", () => {
     const queue = new TestQueue();
     queue.state.began([], { bytes: 256 * MIB });
     queue.publish(Array(3).fill({ bytes: 400_000 }));
-    expect([queue.state.unloaded(queue.level(), 9), queue.state.ledger.hasEvicted]).toEqual([[queue.entry(3)], true]);
+    expect([queue.state.unloaded(queue.level(), 9), queue.state.unsettled.hasEvicted]).toEqual([
+      [queue.entry(3)],
+      true,
+    ]);
   });
 });
 

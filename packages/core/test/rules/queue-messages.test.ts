@@ -217,7 +217,7 @@ describe("outcomes", () => {
     const queue = new TestQueue(DEAD_LETTER).publish(1).get().settle(1, "discard");
     expect(queue).toMatchObject({ ready: [], settled: [], dead: ["rejected 1"] });
     queue.state.deadLettered(queue.entry(1));
-    expect([queue.settled, queue.state.ledger.dying]).toEqual([["term 1"], 0]);
+    expect([queue.settled, queue.state.unsettled.dying]).toEqual([["term 1"], 0]);
   });
 
   it.for([

@@ -77,7 +77,7 @@ export class TestQueue {
   }
 
   entry(sequence: number): Entry {
-    return this.state.ledger.entries.get(sequence) as Entry;
+    return this.state.unsettled.entries.get(sequence) as Entry;
   }
 
   /** JetStream delivers these messages, or so many plain ones, in one batch. */

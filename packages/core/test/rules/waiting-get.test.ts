@@ -45,7 +45,7 @@ it("keeps a watched head's body for a get that waits behind a consumer which the
 
 it("gives a get the message that was requeued ahead of the one that it waits for", async () => {
   const queue = new TestQueue().consume(1, 1).publish(2);
-  queue.state.ledger.dropBody(queue.entry(2));
+  queue.state.unsettled.dropBody(queue.entry(2));
   const changed = await startGet(queue);
   queue.settle(1, "requeue");
   await changed();

@@ -6,7 +6,7 @@
  * Nothing of a token is logged except the names of its claims.
  */
 
-import { type Health, type Namespace, toNamespace } from "@amqp/core";
+import { type Health, type TenantScope, toTenantScope } from "@amqp/core";
 import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
 import type { JWTPayload, JWTVerifyGetKey } from "jose";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
@@ -45,7 +45,7 @@ export const ALGORITHMS = [
 /** Whom a token names. */
 export interface Bearer {
   readonly user: string;
-  readonly namespace: Namespace;
+  readonly namespace: TenantScope;
   /** Milliseconds since the epoch. */
   readonly expiresAt: number;
 }
@@ -115,7 +115,7 @@ export class Tokens {
     const { orgClaim } = this.#rules;
     if (typeof sub !== "string" || sub === "") return { refused: "the claim sub names no user" };
     const org = Object.hasOwn(claims, orgClaim) ? claims[orgClaim] : undefined;
-    const namespace = toNamespace(org);
+    const namespace = toTenantScope(org);
     if (namespace === undefined) {
       return { refused: `the claim ${orgClaim} is ${org === undefined ? "missing" : "not a valid organization name"}` };
     }
@@ -133,12 +133,12 @@ export const TENANT_LINGER_MS = 30_000;
 
 export class JwtAuthenticator implements Authenticator {
   readonly #tokens: Tokens;
-  readonly #open: (namespace: Namespace) => Promise<Tenant>;
+  readonly #open: (namespace: TenantScope) => Promise<Tenant>;
   readonly #health: Health;
   readonly #tenants: RefCounted<Tenant> = new RefCounted<Tenant>(TENANT_LINGER_MS);
 
   /** `open` opens the virtual host of an organisation; `health` is that of NATS, whichever tenants there are. */
-  constructor(tokens: Tokens, open: (namespace: Namespace) => Promise<Tenant>, health: Health) {
+  constructor(tokens: Tokens, open: (namespace: TenantScope) => Promise<Tenant>, health: Health) {
     this.#tokens = tokens;
     this.#open = open;
     this.#health = health;
@@ -160,7 +160,7 @@ export class JwtAuthenticator implements Authenticator {
   }
 
   /** An organisation's virtual host, without a login. */
-  use(namespace: Namespace): Promise<Reference<Tenant>> {
+  use(namespace: TenantScope): Promise<Reference<Tenant>> {
     return this.#tenants.use(namespace.org, () => this.#open(namespace));
   }
 

@@ -12,7 +12,7 @@ import { openJetStream } from "../../../core/src/nats/jetstream.ts";
 import { NatsReplies } from "../../../core/src/nats/peers/replies.ts";
 import { NatsRpc } from "../../../core/src/nats/peers/rpc.ts";
 import type { JetStream } from "../../../core/src/ports/jetstream.ts";
-import { type Namespace, NamespacedJetStream, toNamespace } from "../../../core/src/storage/namespace.ts";
+import { TenantJetStream, type TenantScope, toTenantScope } from "../../../core/src/storage/tenant.ts";
 import { silentCodec } from "../../../core/test/codec.ts";
 import { drain, exchangeSpec, publish, queueSpec } from "../../../core/test/rig.ts";
 
@@ -36,8 +36,8 @@ afterAll(async () => {
   await server.stop();
 });
 
-const namespaceOf = (org: string): Namespace => {
-  const namespace = toNamespace(org);
+const namespaceOf = (org: string): TenantScope => {
+  const namespace = toTenantScope(org);
   if (namespace === undefined) throw new Error(org);
   return namespace;
 };
@@ -63,7 +63,7 @@ async function open(org?: string): Promise<LocalVirtualHost> {
   return LocalVirtualHost.open({
     ...common,
     root: namespace.root,
-    jetstream: new NamespacedJetStream(js, namespace),
+    jetstream: new TenantJetStream(js, namespace),
     bucket: bucket.within(namespace.keyPrefix),
     rpc: new NatsRpc(publishing, "amqp", `@${org}.`),
     replies: new NatsReplies(publishing, "amqp", `@${org}.`),
@@ -88,7 +88,7 @@ describe("a namespace", () => {
     fc.assert(
       fc.property(fc.anything(), (value) => {
         const isName = typeof value === "string" && /^[A-Za-z0-9_-]{1,63}$/.test(value) && !value.includes("\n");
-        expect(toNamespace(value) !== undefined).toBe(isName);
+        expect(toTenantScope(value) !== undefined).toBe(isName);
       }),
     );
   });
@@ -165,7 +165,7 @@ describe("brokers side by side on one stream and bucket", () => {
     const namespace = namespaceOf("broken");
     const publishing = connections[0] as NatsConnection;
     const bucket = (await openBucket(publishing, { name: "amqp" })).within(namespace.keyPrefix);
-    const broken = new NamespacedJetStream(js, namespace);
+    const broken = new TenantJetStream(js, namespace);
     broken.queueConsumers = () => Promise.reject(new Error("no list"));
     broken.lastSequence = () => Promise.reject(new Error("no sequence"));
     const health = new Health(log, 30_000);

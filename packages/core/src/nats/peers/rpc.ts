@@ -53,7 +53,7 @@ export class NatsRpc implements GatewayRpc {
   readonly #pages: Map<number, Buffer[]> = new Map();
   #lastPagedId = 0;
 
-  /** `within`: a namespace's part of the subject, `@acme.`; empty without a namespace. Frames take `delivering`, so that they do not delay the leases. */
+  /** `within`: a tenant's part of the subject, `@acme.`; empty without a tenant. Frames take `delivering`, so that they do not delay the leases. */
   constructor(connection: NatsConnection, bucket: string, within = "", delivering: NatsConnection = connection) {
     this.#connection = connection;
     this.#delivering = delivering;

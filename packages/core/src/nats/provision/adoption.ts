@@ -88,7 +88,7 @@ async function lastUse(api: Requests, bucket: string): Promise<number> {
   return Date.parse((await new StreamRequests(api, `KV_${bucket}`).info()).state.last_ts);
 }
 
-/** The queues of all namespaces of a bucket whose consumers are on the stream. */
+/** The queues of all tenants of a bucket whose consumers are on the stream. */
 async function* queuesOnStream(
   api: Requests,
   stream: string,

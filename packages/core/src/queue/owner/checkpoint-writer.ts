@@ -40,7 +40,7 @@ export class CheckpointWriter {
       this.#isDue = false;
       if (!this.#parts.isActive() || !this.#level.isSynced) return 0;
       void this.settled();
-      return 1 + (this.#parts.state.ledger.entries.size + this.#bytes) / COST_UNIT;
+      return 1 + (this.#parts.state.unsettled.entries.size + this.#bytes) / COST_UNIT;
     });
   }
 

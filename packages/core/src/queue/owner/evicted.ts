@@ -17,7 +17,7 @@ const loading: WeakSet<LevelStorage> = new WeakSet();
 /** Starts to read the level's first ready messages, if some are not in memory. */
 export function loadEvicted(parts: OwnerParts, storage: LevelStorage): void {
   const { state, clock } = parts;
-  if (!state.ledger.hasEvicted || loading.has(storage)) return;
+  if (!state.unsettled.hasEvicted || loading.has(storage)) return;
   const first = state.unloaded(storage.level, BATCH_MESSAGES);
   if (first.length === 0) return;
   loading.add(storage);
@@ -39,7 +39,7 @@ export async function loadSome(
 ): Promise<void> {
   const { state, jetstream } = parts;
   const isMissing = (entry: Entry): boolean =>
-    entry.message === undefined && state.ledger.has(entry) && isWanted(entry) && !parts.hasEnded();
+    entry.message === undefined && state.unsettled.has(entry) && isWanted(entry) && !parts.hasEnded();
   if (isWorthCursor(entries)) {
     // NATS may have no spare consumer, and a cursor's server may lag.
     const found = await readByCursor(parts, entries).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** The gateways that have joined an owner: their sessions, the census of a new owner, and the eviction of dead ones. */
+/** The gateways that have joined an owner: their sessions, a new owner's wait for their reports, and the eviction of dead ones. */
 import { TaskStatus } from "@amqp/jetstream/util";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
@@ -85,7 +85,7 @@ export class Gateways {
   readonly #reported: Set<string> = new Set();
   /** Another process has joined at some time. Most owners serve only their own. */
   hasRemote: boolean = false;
-  #census: Promise<void> | undefined;
+  #heldReports: Promise<void> | undefined;
   #isEvicting: boolean = false;
 
   /** `isShared`: the clients of other gateways may have used the queue. */
@@ -118,15 +118,15 @@ export class Gateways {
     return gateway;
   }
 
-  /** See `OwnerSteps.census`. */
-  async census({ isRequeueing }: { isRequeueing: boolean }): Promise<void> {
+  /** See `OwnerSteps.awaitHeldReports`. */
+  async awaitHeldReports({ isRequeueing }: { isRequeueing: boolean }): Promise<void> {
     if (!this.#isShared) return;
     const { peers } = this.#parts;
     do {
-      this.#census ??= this.#summonAll().finally(() => {
-        this.#census = undefined;
+      this.#heldReports ??= this.#summonAll().finally(() => {
+        this.#heldReports = undefined;
       });
-      await this.#census;
+      await this.#heldReports;
     } while (isRequeueing && !(await peers.disown((gatewayId) => this.#reported.has(gatewayId))));
   }
 

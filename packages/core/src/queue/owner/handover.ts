@@ -29,7 +29,16 @@ export function toHandover(
     state.levels.map((level) => [level, Math.max(level.flaggedUpTo, isExact ? 0 : level.highestDelivered)]),
   );
   const deaths = [...state.deaths];
-  for (const { level, sequence, time, failures, properties, isSeen, isReady, death } of state.ledger.entries.values()) {
+  for (const {
+    level,
+    sequence,
+    time,
+    failures,
+    properties,
+    isSeen,
+    isReady,
+    death,
+  } of state.unsettled.entries.values()) {
     if (time > 0 && death !== undefined) deaths.push([sequence, time, level.name, death]);
     if (isSeen || !isReady) seenUpTo.set(level, Math.max(seenUpTo.get(level) ?? 0, sequence));
     if (time > 0 && properties !== undefined) marks.set(sequence, [sequence, time, failures, toBase64(properties)]);
@@ -39,7 +48,7 @@ export function toHandover(
   const levels = state.levels.map((level): Handover["levels"][number] => {
     const { name, progress, consumer } = level;
     const positions = [name, stoppedAt.get(level) ?? -1, seenUpTo.get(level) ?? 0] as const;
-    return progress.isVolatile && consumer.created !== undefined ? [...positions, consumer.created] : positions;
+    return progress.isUnreplicated && consumer.created !== undefined ? [...positions, consumer.created] : positions;
   });
   return { queue, queueId, levels, marks: [...marks.values()], ...(deaths.length > 0 && { deaths }) };
 }
@@ -53,7 +62,7 @@ export function inherit(level: Level, state: ConsumerState, handovers: readonly 
   const unknownUpTo = knowsCounts || state.deliveredSequence === 0 ? 0 : state.delivered;
   // A stream that has lost its end uses those sequences again. A rebuilt consumer is merely behind.
   const seenUpTo = own.map(([, , sequence]) =>
-    level.progress.isVolatile ? sequence : Math.min(sequence, state.delivered),
+    level.progress.isUnreplicated ? sequence : Math.min(sequence, state.delivered),
   );
   level.inherited(Math.max(unknownUpTo, ...seenUpTo), { knowsCounts });
 }

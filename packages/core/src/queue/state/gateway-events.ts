@@ -13,11 +13,11 @@ import {
 } from "../protocol.ts";
 import type { Consumers } from "./consumers.ts";
 import { Consumer, Entry, type Gateway, type Level } from "./entities.ts";
-import type { Ledger, StorageEffects } from "./ledger.ts";
 import type { RecentAcks } from "./recent-acks.ts";
+import type { StorageEffects, UnsettledMap } from "./unsettled-map.ts";
 
 export interface GatewayEventParts {
-  readonly ledger: Ledger;
+  readonly unsettled: UnsettledMap;
   readonly consumers: Consumers;
   readonly acks: RecentAcks;
   readonly effects: StorageEffects;
@@ -36,7 +36,7 @@ export class GatewayEvents {
 
   /** Replaces what was known of the gateway with its report. Yields between deliveries, where the caller may end a slice. */
   *join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): Generator<void> {
-    const { ledger, acks, clock } = this.#parts;
+    const { unsettled, acks, clock } = this.#parts;
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
     for (const spec of consumers) this.subscribe(gateway, spec, Math.min(spec.since, clock.now()));
     const seenUpTo = new Map(highest);
@@ -49,13 +49,13 @@ export class GatewayEvents {
       acknowledged.concat(settled.flatMap(({ outcome, sequence }) => (outcome === "discard" ? sequence : []))),
     );
     for (const sequence of acknowledged) {
-      const entry = ledger.entries.get(sequence);
+      const entry = unsettled.entries.get(sequence);
       if (entry === undefined && !acks.has(sequence)) acks.add(sequence, acknowledged.length);
       else if (entry !== undefined && (entry.isReady || entry.holder === gateway)) this.#complete(entry);
     }
     for (const event of settled) {
       // A ready entry may have failed again since, elsewhere.
-      const isNew = !ledger.entries.has(event.sequence);
+      const isNew = !unsettled.entries.has(event.sequence);
       if (isNew || event.outcome === "discard") this.#adopt(gateway, event);
       this.settle(gateway, event);
     }
@@ -66,12 +66,12 @@ export class GatewayEvents {
       if (mayHaveLost) kept.add(entry);
       yield;
     }
-    for (const entry of mayHaveLost ? ledger.entries.values() : []) {
+    for (const entry of mayHaveLost ? unsettled.entries.values() : []) {
       yield;
       if (entry.holder !== gateway || kept.has(entry)) continue;
       // It was lost on its way, or its client's settlement is void.
       entry.isSeen ||= entry.sequence <= (seenUpTo.get(entry.level.name) ?? 0);
-      ledger.restore(entry);
+      unsettled.restore(entry);
     }
   }
 
@@ -101,34 +101,34 @@ export class GatewayEvents {
   }
 
   acknowledge(gateway: Gateway, sequence: number): void {
-    const entry = this.#parts.ledger.entries.get(sequence);
+    const entry = this.#parts.unsettled.entries.get(sequence);
     if (entry?.holder === gateway) this.#complete(entry);
   }
 
   /** An operator removes a ready or held message. False if it is neither. */
   remove(sequence: number): boolean {
-    const entry = this.#parts.ledger.entries.get(sequence);
+    const entry = this.#parts.unsettled.entries.get(sequence);
     if (entry === undefined || entry.death !== undefined) return false;
     this.#complete(entry);
     return true;
   }
 
   settle(gateway: Gateway, { sequence, outcome, failures, properties }: SettleEvent): void {
-    const { ledger, effects } = this.#parts;
-    const entry = ledger.entries.get(sequence);
+    const { unsettled, effects } = this.#parts;
+    const entry = unsettled.entries.get(sequence);
     if (entry?.holder !== gateway) return;
     const policy = this.#parts.policy();
     const death = deathBy(policy, outcome, failures);
-    ledger.amend(entry, fromBase64(properties));
+    unsettled.amend(entry, fromBase64(properties));
     if (death !== undefined) {
-      ledger.withdraw(entry);
-      if (policy?.deadLetter === undefined) ledger.remove(entry, "term");
-      else ledger.kill(entry, death);
+      unsettled.withdraw(entry);
+      if (policy?.deadLetter === undefined) unsettled.remove(entry, "term");
+      else unsettled.kill(entry, death);
       return;
     }
     if (outcome === "requeue") failed(entry, failures + 1);
     if (outcome === "release") entry.releases++;
-    ledger.restore(entry);
+    unsettled.restore(entry);
     if (outcome === "unseen") return;
     entry.isSeen = true;
     // HIP §3. The copy that JetStream then delivers only renews the entry.
@@ -138,35 +138,35 @@ export class GatewayEvents {
   /** The gateway is dead: each of its deliveries counts as failed. Yields as {@link join} does. */
   *evict(gateway: Gateway): Generator<void> {
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
-    for (const entry of gateway.held > 0 ? this.#parts.ledger.entries.values() : []) {
+    for (const entry of gateway.held > 0 ? this.#parts.unsettled.entries.values() : []) {
       if (entry.holder !== gateway) continue;
       failed(entry, entry.failures + 1);
       entry.isSeen = true;
-      this.#parts.ledger.restore(entry);
+      this.#parts.unsettled.restore(entry);
       yield;
     }
   }
 
   #complete(entry: Entry): void {
-    this.#parts.ledger.withdraw(entry);
-    this.#parts.ledger.remove(entry, "ack");
+    this.#parts.unsettled.withdraw(entry);
+    this.#parts.unsettled.remove(entry, "ack");
   }
 
   /** Records a reported delivery as the gateway's, unless the message was settled or went to another one. */
   #adopt(gateway: Gateway, report: DeliveryReport): Entry | undefined {
-    const { ledger, acks } = this.#parts;
-    let entry = ledger.entries.get(report.sequence);
+    const { unsettled, acks } = this.#parts;
+    let entry = unsettled.entries.get(report.sequence);
     if (entry === undefined) {
       const level = this.#parts.level(report.level);
       if (level === undefined || acks.has(report.sequence)) return undefined;
       if (level.isSynced && report.sequence <= level.position) return undefined;
       entry = new Entry(level, report.sequence);
-    } else if (entry.isReady || entry.holder === gateway) ledger.withdraw(entry);
+    } else if (entry.isReady || entry.holder === gateway) unsettled.withdraw(entry);
     else return undefined;
     entry.failures = Math.max(entry.failures, report.failures);
-    if (entry.properties === undefined) ledger.amend(entry, fromBase64(report.properties));
+    if (entry.properties === undefined) unsettled.amend(entry, fromBase64(report.properties));
     entry.group ??= report.group;
-    ledger.addHeld(entry, gateway, gateway.consumers.get(report.consumer));
+    unsettled.addHeld(entry, gateway, gateway.consumers.get(report.consumer));
     return entry;
   }
 
@@ -177,7 +177,7 @@ export class GatewayEvents {
     if (!areVoid) return;
     consumer.sent = received;
     for (let entry = inFlight.shift(); entry !== undefined; entry = inFlight.shift())
-      if (entry.consumer === consumer) this.#parts.ledger.restore(entry);
+      if (entry.consumer === consumer) this.#parts.unsettled.restore(entry);
   }
 }
 

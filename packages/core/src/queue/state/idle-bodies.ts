@@ -3,8 +3,8 @@
  * for each queue. A delivery or a dead letter reads the message again.
  */
 import type { Entry, Level } from "./entities.ts";
-import type { Ledger } from "./ledger.ts";
 import { LOOK_AHEAD } from "./pull-policy.ts";
+import type { UnsettledMap } from "./unsettled-map.ts";
 
 /** A body of this size takes little more memory than its entry, so it is not worth a second read. */
 const MAX_KEPT_BODY_BYTES = 1_024;
@@ -24,13 +24,13 @@ export class IdleBodies {
     this.#usedAt = now;
   }
 
-  drop(ledger: Ledger, levels: readonly Level[], now: number): void {
+  drop(unsettled: UnsettledMap, levels: readonly Level[], now: number): void {
     if (!this.#mayHaveBodies || Math.abs(now - this.#usedAt) < IDLE_MS) return;
     this.#mayHaveBodies = false;
     for (const { ready } of levels)
       for (let index = 0; index < Math.min(ready.length, LOOK_AHEAD.messages); index++) {
         const entry = ready.at(index) as Entry;
-        if (entry.bodyBytes > MAX_KEPT_BODY_BYTES) ledger.dropBody(entry);
+        if (entry.bodyBytes > MAX_KEPT_BODY_BYTES) unsettled.dropBody(entry);
       }
   }
 }

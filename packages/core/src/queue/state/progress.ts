@@ -33,7 +33,7 @@ export interface Unsettled {
 
 export class Progress {
   /** NATS may lose the level's consumer. Otherwise no checkpoint is made. */
-  isVolatile: boolean = false;
+  isUnreplicated: boolean = false;
   /** See `QueueStorage.epoch`. Without one, the checkpoint stays in memory. */
   epoch: string | undefined;
   checkpoint: Checkpoint = NO_CHECKPOINT;
@@ -45,8 +45,8 @@ export class Progress {
   #settledSingly: Range[] = [];
   #restoredAt: number | undefined;
 
-  constructor(history: History = {}, isVolatile: boolean = false) {
-    this.begin(history, isVolatile);
+  constructor(history: History = {}, isUnreplicated: boolean = false) {
+    this.begin(history, isUnreplicated);
   }
 
   /** The stream lacks settlements, or deliveries that must be flagged. */
@@ -60,10 +60,10 @@ export class Progress {
     return epoch === this.epoch && restoredAt === this.#restoredAt;
   }
 
-  begin({ epoch, restoredAt }: History, isVolatile: boolean): void {
+  begin({ epoch, restoredAt }: History, isUnreplicated: boolean): void {
     this.epoch = epoch;
     this.#restoredAt = restoredAt;
-    this.isVolatile = isVolatile;
+    this.isUnreplicated = isUnreplicated;
     this.forget();
   }
 
@@ -77,7 +77,7 @@ export class Progress {
   /** Records a settlement. `isComplete`: the next call of {@link reach} will show it. */
   settled(sequence: number, isComplete: boolean): void {
     this.changes++;
-    if (!isComplete && this.isVolatile) this.#settledSingly.push([sequence - 1, sequence]);
+    if (!isComplete && this.isUnreplicated) this.#settledSingly.push([sequence - 1, sequence]);
   }
 
   wasStored(changes: number, seenUpTo: number): void {

@@ -1,6 +1,6 @@
 /** Translates a user's configure, write and read rights into NATS permissions, with RabbitMQ's meaning of each right. */
 
-import type { Namespace } from "@amqp/core";
+import type { TenantScope } from "@amqp/core";
 import type { Permissions } from "@amqp/core/ports";
 import { fittedName } from "@amqp/jetstream/util";
 import { type Named, ROOT, toName, toWord } from "@amqp/translator";
@@ -18,7 +18,7 @@ export function permittedSubjects(
   { configure, write, read }: UserPermission,
   stream: string,
   bucket: string,
-  namespace: Namespace | undefined,
+  namespace: TenantScope | undefined,
 ): readonly string[] {
   const { root = ROOT, keyPrefix = "", consumerPrefix = "" } = namespace ?? {};
   const keys = `$KV.${bucket}.${keyPrefix}`;
@@ -42,7 +42,7 @@ export function permittedSubjects(
 }
 
 /** Adapts the checks of a NATS login to the subjects of {@link permittedSubjects}. */
-export async function userPermissions(nats: Permissions, namespace: Namespace | undefined): Promise<Permissions> {
+export async function userPermissions(nats: Permissions, namespace: TenantScope | undefined): Promise<Permissions> {
   const { root = ROOT, keyPrefix = "", consumerPrefix = "" } = namespace ?? {};
   return {
     configure: (key) => nats.configure(keyPrefix + key),

@@ -44,7 +44,7 @@ const MAX_SETTLED_RANGES = 50;
 
 export interface OwnerSteps {
   /** Resolves when the gateways have reported their deliveries; with `isRequeueing`, when absent ones have lost theirs too. */
-  census(options: { isRequeueing: boolean }): Promise<void>;
+  awaitHeldReports(options: { isRequeueing: boolean }): Promise<void>;
   /** Gets the consumer's state as the previous owner left it. */
   inherit(level: Level, state: ConsumerState): void;
 }
@@ -137,7 +137,7 @@ export class ConsumerStorage implements LevelStorage {
   }
 
   readonly #nakIfReady = (sequence: number): void => {
-    const entry = this.#parts.state.ledger.entries.get(sequence);
+    const entry = this.#parts.state.unsettled.entries.get(sequence);
     if (entry?.isReady === true) this.settle(entry, "nak");
   };
 
@@ -216,7 +216,7 @@ export class ConsumerStorage implements LevelStorage {
   #settledRanges(): readonly Range[] {
     const { level } = this;
     if (!level.isSynced) return [];
-    const unsettled = this.#parts.state.ledger.sequencesOf(level);
+    const unsettled = this.#parts.state.unsettled.sequencesOf(level);
     return [...unsettled.filter((sequence) => sequence <= level.position).sort((a, b) => a - b), level.position + 1]
       .map((sequence, index, all): Range => [all[index - 1] ?? 0, sequence - 1])
       .filter(([above, until]) => above < until)
@@ -274,7 +274,7 @@ export class ConsumerStorage implements LevelStorage {
       this.settled().then(() => jetstream.consumerState(level.name));
     const { ackPending = 0 } = (await this.confirm(read).catch(() => undefined)) ?? {};
     if (ackPending === 0 || sent !== this.#sent) return;
-    if (ackPending > state.ledger.entriesOf(level).length + level.consumer.undeliverable) this.resync();
+    if (ackPending > state.unsettled.entriesOf(level).length + level.consumer.undeliverable) this.resync();
   }
 
   tick(): void {
@@ -346,10 +346,10 @@ export class ConsumerStorage implements LevelStorage {
       let { faults } = this;
       let isRepaired = false;
       try {
-        if (level.progress.isVolatile && this.#needsRepair)
+        if (level.progress.isUnreplicated && this.#needsRepair)
           isRepaired = await this.#parts.recoveries.runRebuild(() => this.#repair());
         await this.#parts.recoveries.run(async () => {
-          if (!level.progress.isVolatile) await this.#repair();
+          if (!level.progress.isUnreplicated) await this.#repair();
           // One takeover covers all reasons that arose while it waited.
           ({ faults } = this);
           await this.#takeOver(faults, isRepaired);
@@ -357,7 +357,7 @@ export class ConsumerStorage implements LevelStorage {
         this.#status.succeeded();
       } catch (error) {
         if (faults !== this.faults || !this.#parts.isActive()) continue;
-        if (error instanceof ConsumerMissing && level.progress.isVolatile && !isRepaired) {
+        if (error instanceof ConsumerMissing && level.progress.isUnreplicated && !isRepaired) {
           // The loss of a consumer in memory is no failure.
           this.#needsRepair = true;
           continue;
@@ -397,9 +397,9 @@ export class ConsumerStorage implements LevelStorage {
     };
     check();
     // A server has restarted while this takeover waited for its turn.
-    if (this.#needsRepair && level.progress.isVolatile) return;
+    if (this.#needsRepair && level.progress.isUnreplicated) return;
     const isFirst = this.#deliverySequence === undefined;
-    if (isFirst) await this.#steps.census({ isRequeueing: false });
+    if (isFirst) await this.#steps.awaitHeldReports({ isRequeueing: false });
     const prepareReplay = this.#replay.begin(isRepaired, check);
     const takeover = new Takeover(this.#parts, level, {
       check,
@@ -409,7 +409,7 @@ export class ConsumerStorage implements LevelStorage {
         if (!this.hasInherited) this.#steps.inherit(level, first);
         this.hasInherited = true;
       },
-      mayRequeue: async () => (isFirst ? await this.#steps.census({ isRequeueing: true }) : undefined),
+      mayRequeue: async () => (isFirst ? await this.#steps.awaitHeldReports({ isRequeueing: true }) : undefined),
       arrived: (message) => this.#arrived(message),
       findRepeats: (position) => this.membership.findRepeats(position),
     });
@@ -426,7 +426,7 @@ export class ConsumerStorage implements LevelStorage {
     this.#proved = this.#sent;
     this.#mostSteps = 0;
     this.#parts.state.takeoverCompleted(level, state);
-    this.#naks.prune((sequence) => this.#parts.state.ledger.entries.has(sequence));
+    this.#naks.prune((sequence) => this.#parts.state.unsettled.entries.has(sequence));
     this.#sent += level.deferred.length;
     sendDeferred(this.#parts, level);
   }

@@ -1,6 +1,6 @@
 /**
  * Keeps JetStream's list of messages to redeliver short. The server shifts that whole list for each acknowledgement of a listed
- * message, so purging half a million of them would keep it busy for minutes. The owner redelivers from its own ledger, so a NAK can wait.
+ * message, so purging half a million of them would keep it busy for minutes. The owner redelivers from its own unsettled map, so a NAK can wait.
  */
 
 const MAX_LISTED = 4_096;

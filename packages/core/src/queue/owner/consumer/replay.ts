@@ -35,7 +35,7 @@ export class Replay {
     const reading = epoch === this.#knownEpoch ? undefined : this.#read(epoch);
     reading?.catch(() => undefined);
     return async (state) => {
-      if (!progress.isVolatile) return;
+      if (!progress.isUnreplicated) return;
       const { stored, committed = [] } = (await reading) ?? {};
       // The leader removes the epoch before it creates such a consumer.
       if (state.deliversAll === true && state.created !== this.#created) await topology.sync();
@@ -59,16 +59,16 @@ export class Replay {
     const level = this.#level;
     if (attempts > 1 || (level.isSynced && sequence > level.position)) return false;
     this.#parts.state.checkpoint(level);
-    if (!level.progress.isVolatile || !isSettled(level.progress.checkpoint, sequence)) return false;
+    if (!level.progress.isUnreplicated || !isSettled(level.progress.checkpoint, sequence)) return false;
     level.replays(sequence);
     return true;
   }
 
   /** The records of transactions come first, because the trim removes one when a stored checkpoint has passed it. */
   async #read(epoch: string | undefined): Promise<{ stored: Checkpoint | undefined; committed: Iterable<number> }> {
-    const { jetstream, topology, sorter } = this.#parts;
+    const { jetstream, topology, streamReader } = this.#parts;
     const { name } = this.#level;
-    const committed = await sorter.facts.committed.read(topology.root, name);
+    const committed = await streamReader.facts.committed.read(topology.root, name);
     return { committed, stored: await readCheckpoint(jetstream, topology.root, { name, epoch }) };
   }
 

@@ -45,7 +45,7 @@ export class Takeover {
   /** Resolves to the state at which every unacknowledged message has an entry. */
   async run(): Promise<ConsumerState & Recovered> {
     const { clock, state: queue } = this.#parts;
-    const maxEntries = queue.ledger.entries.size + MAX_FORGOTTEN_ENTRIES;
+    const maxEntries = queue.unsettled.entries.size + MAX_FORGOTTEN_ENTRIES;
     let state = await this.#readState();
     await this.#steps.began(state);
     let before = NO_PROGRESS;
@@ -55,7 +55,7 @@ export class Takeover {
       const { step, progress } = nextStep(before, observed);
       before = progress;
       if (step.kind === "done") {
-        const repeats = queue.ledger.entries.size < maxEntries ? [] : await this.#steps.findRepeats(state.delivered);
+        const repeats = queue.unsettled.entries.size < maxEntries ? [] : await this.#steps.findRepeats(state.delivered);
         return {
           ...state,
           undeliverable: Math.max(0, observed.missing),
@@ -79,19 +79,19 @@ export class Takeover {
   }
 
   async #observe(state: ConsumerState, maxEntries: number): Promise<Observed> {
-    const { ledger } = this.#parts.state;
+    const { unsettled } = this.#parts.state;
     const lacksDelivery = (above: number, upTo: number): boolean =>
-      ledger
+      unsettled
         .entriesOf(this.#level)
         .some(({ ackSubject, sequence }) => ackSubject === undefined && sequence > above && sequence <= upTo);
     // Behind a checkpoint there is no history, and the previous owner had the messages up to a reported one in memory too.
     const mustReach =
-      this.#level.progress.isVolatile &&
+      this.#level.progress.isUnreplicated &&
       state.deliversAll !== true &&
       lacksDelivery(state.delivered, Number.POSITIVE_INFINITY);
     return {
       ...state,
-      isBehind: (mustReach || ledger.entries.size < maxEntries) && (await this.#hasForgotten(state)),
+      isBehind: (mustReach || unsettled.entries.size < maxEntries) && (await this.#hasForgotten(state)),
       missing: state.ackPending - this.#known(state).length,
       hasAbsent: lacksDelivery(state.ackFloor, state.delivered),
       wasUndisturbed: state.deliveredSequence === this.#expectedSequence,
@@ -152,14 +152,14 @@ export class Takeover {
 
   /** The sequences that the state certainly counts as unacknowledged. */
   #known({ delivered }: ConsumerState): readonly number[] {
-    const { ledger } = this.#parts.state;
+    const { unsettled } = this.#parts.state;
     const counted = (entries: readonly Entry[]): number[] =>
       entries
         .filter(({ ackSubject, sequence }) => ackSubject !== undefined && sequence <= delivered)
         .map(({ sequence }) => sequence)
         .filter((sequence) => !this.#acknowledged.has(sequence));
     const deferred = new Set(counted(this.#level.deferred.map(({ entry }) => entry)));
-    return counted(ledger.entriesOf(this.#level))
+    return counted(unsettled.entriesOf(this.#level))
       .filter((sequence) => !deferred.has(sequence))
       .concat([...deferred]);
   }

@@ -142,8 +142,10 @@ export class Allowance {
 
   /** Counts the messages whose dead letters are not stored. They are unsettled, so the next owner counts them against the allowance. */
   get #dying(): number {
-    const { ledger } = this.#parts.state;
-    return ledger.dying === 0 ? 0 : ledger.entriesOf(this.#level).filter(({ death }) => death !== undefined).length;
+    const { unsettled } = this.#parts.state;
+    return unsettled.dying === 0
+      ? 0
+      : unsettled.entriesOf(this.#level).filter(({ death }) => death !== undefined).length;
   }
 
   /**

@@ -20,14 +20,14 @@ export class FeedMembership extends Membership {
   override async hasUnread(end: number): Promise<boolean> {
     const feed = this.#feed;
     const { added, sequences } = feed;
-    await this.#parts.sorter.reach(feed, end, () => sequences.length > 0 || feed.added > added);
-    return !this.#parts.sorter.facts.isEmpty(feed.takenUpTo, end);
+    await this.#parts.streamReader.reach(feed, end, () => sequences.length > 0 || feed.added > added);
+    return !this.#parts.streamReader.facts.isEmpty(feed.takenUpTo, end);
   }
 
   /** Whether the feed has messages, or stands still before the stream's end. A stuck reader thus shows as a stall of its queues. */
   override async seemsUnread(end: number): Promise<boolean> {
     const { position, sequences } = this.#feed;
-    const { facts } = this.#parts.sorter;
+    const { facts } = this.#parts.streamReader;
     const hasMoved = position !== this.#checkedAt;
     this.#checkedAt = position;
     if (sequences.length > 0) return true;

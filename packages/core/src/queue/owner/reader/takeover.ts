@@ -27,7 +27,7 @@ export interface Recovering {
   /** The sequences of entries whose messages the stream did not return. */
   readonly unread: number[];
   hasInherited: boolean;
-  census(): Promise<void>;
+  awaitHeldReports(): Promise<void>;
   takeFirst(): boolean;
   arrived(message: PulledMessage): void;
   bindingChanged(): void;
@@ -52,19 +52,21 @@ export async function takeOver(parts: OwnerParts, storage: Recovering): Promise<
 }
 
 async function attempt(parts: OwnerParts, storage: Recovering): Promise<void> {
-  const { jetstream, topology, state, sorter } = parts;
+  const { jetstream, topology, state, streamReader } = parts;
   const { level, feed, unread } = storage;
-  if (!storage.hasInherited) await storage.census();
+  if (!storage.hasInherited) await storage.awaitHeldReports();
   const { faults, hasInherited } = storage;
   requireActive(storage);
   // Only a message that a client has had can be part of a transaction.
   const mayBeCommitted =
     level.ready.length > 0 || (!hasInherited && (level.progress.epoch !== undefined || level.flaggedUpTo > 0));
-  const committed = mayBeCommitted ? await sorter.facts.committed.read(topology.root, level.name) : new Set<number>();
+  const committed = mayBeCommitted
+    ? await streamReader.facts.committed.read(topology.root, level.name)
+    : new Set<number>();
   if (!hasInherited) await inherit(parts, storage);
   for (let [sequence] = unread; sequence !== undefined; [sequence] = unread) {
     const message = await jetstream.readMessage(sequence);
-    if (message === undefined) await sorter.facts.deletedUpTo(sequence);
+    if (message === undefined) await streamReader.facts.deletedUpTo(sequence);
     requireActive(storage);
     if (message !== undefined) storage.arrived(toPulled(message));
     unread.shift();
@@ -87,13 +89,13 @@ function requireActive({ isActive }: Recovering): void {
   if (!isActive) throw new JetStreamUnavailable("a takeover was interrupted");
 }
 
-async function inherit({ jetstream, topology, peers, sorter }: OwnerParts, storage: Recovering): Promise<void> {
+async function inherit({ jetstream, topology, peers, streamReader }: OwnerParts, storage: Recovering): Promise<void> {
   const { level, feed, allowance } = storage;
   const { name, progress } = level;
   const stored = await readCheckpoint(jetstream, topology.root, { name, epoch: progress.epoch });
   // Reads the first sequence after the checkpoint: a lagging server may still have messages that were trimmed with
   // theirs.
-  const [{ firstSequence }] = await Promise.all([sorter.facts.read(), topology.sync()]);
+  const [{ firstSequence }] = await Promise.all([streamReader.facts.read(), topology.sync()]);
   const suspect = allowance === undefined ? 0 : await peers.suspectUpTo();
   requireActive(storage);
   if (stored !== undefined) {
@@ -105,7 +107,7 @@ async function inherit({ jetstream, topology, peers, sorter }: OwnerParts, stora
   level.inherited(progress.checkpoint.seenUpTo, { knowsCounts: true });
   allowance?.inherit(stored, suspect);
   storage.hasInherited = true;
-  sorter.add(feed);
+  streamReader.add(feed);
 }
 
 /** Keeps the messages that were settled under an earlier owner out of the feed, and so out of every count. */
@@ -116,16 +118,16 @@ function learnSettled(storage: Recovering, sequences: readonly number[]): void {
 }
 
 /** Takes the messages up to the last one that a gateway has reported, or that is dying. The previous owner had all of them in memory. */
-async function takeReported({ state, sorter, conditions }: OwnerParts, storage: Recovering): Promise<void> {
+async function takeReported({ state, streamReader, conditions }: OwnerParts, storage: Recovering): Promise<void> {
   const { level, feed } = storage;
-  let end = state.ledger.entriesOf(level).reduce((max, { sequence }) => Math.max(max, sequence), 0);
+  let end = state.unsettled.entriesOf(level).reduce((max, { sequence }) => Math.max(max, sequence), 0);
   for (const [sequence, , name] of state.deaths) if (name === level.name) end = Math.max(end, sequence);
   const takeAll = (): boolean => {
     while (storage.isActive && (feed.sequences.first ?? end + 1) <= end) if (!storage.takeFirst()) return false;
     return true;
   };
-  while (!sorter.facts.isEmpty(feed.takenUpTo, end)) {
-    await sorter.reach(feed, end, () => feed.sequences.length > 0);
+  while (!streamReader.facts.isEmpty(feed.takenUpTo, end)) {
+    await streamReader.reach(feed, end, () => feed.sequences.length > 0);
     await conditions.until(takeAll, RETRY_DELAY_MS);
     requireActive(storage);
   }

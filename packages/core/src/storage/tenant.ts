@@ -1,8 +1,8 @@
 /**
- * A namespace: the part of the stream and of the bucket that belongs to one tenant.
+ * A tenant is a virtual host other than `/`. This file gives it its own part of the stream and of the bucket.
  *
  * It prefixes subjects, consumer names and keys. This is the whole tenant boundary: `@` occurs in no word of an exchange or
- * a queue (HIP §2), so neither clients without a namespace nor other tenants can name what is inside.
+ * a queue (HIP §2), so neither the clients of `/` nor other tenants can name what is inside.
  */
 
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
@@ -34,7 +34,7 @@ import type { Profile } from "../ports/profile.ts";
 const ORG = /^[A-Za-z0-9_-]{1,63}$/;
 
 /** One tenant's prefixes. */
-export interface Namespace {
+export interface TenantScope {
   readonly org: string;
   /** The prefix of its subjects: `amqp.@<org>`. */
   readonly root: string;
@@ -49,8 +49,8 @@ export function checkEscapedName(what: Named, name: string): Fault | undefined {
   return checkWord(what, name, Buffer.byteLength(name) <= WORD_OCTETS ? 3 * WORD_OCTETS : WORD_OCTETS);
 }
 
-/** The namespace of an organisation; undefined if the name is invalid. The RabbitMQ profile escapes names. */
-export function toNamespace(name: unknown, profile: Profile = "hip"): Namespace | undefined {
+/** The tenant of an organisation; undefined if the name is invalid. The RabbitMQ profile escapes names. */
+export function toTenantScope(name: unknown, profile: Profile = "hip"): TenantScope | undefined {
   if (typeof name !== "string") return undefined;
   const isValid = !serves(profile, "escaped-names") ? ORG.test(name) : checkEscapedName("queue", name) === undefined;
   if (!isValid) return undefined;
@@ -61,17 +61,17 @@ export function toNamespace(name: unknown, profile: Profile = "hip"): Namespace 
 /** The first token of the subjects of a tenant with its own stream: nothing can be cut out of the shared stream's subjects. */
 export const OWN_STREAM_ROOT = "amqp-v";
 
-/** The namespace of a tenant that has a stream of its own, where consumer names need no prefix. */
-export function withOwnStream(namespace: Namespace): Namespace {
+/** A tenant that has a stream of its own, where consumer names need no prefix. */
+export function withOwnStream(namespace: TenantScope): TenantScope {
   return { ...namespace, root: `${OWN_STREAM_ROOT}.${namespace.org}`, consumerPrefix: "" };
 }
 
-/** A namespace's part of the subjects on which its gateways call each other. */
-export function rpcScope({ org }: Namespace): string {
+/** A tenant's part of the subjects on which its gateways call each other. */
+export function rpcScope({ org }: TenantScope): string {
   return `@${org}.`;
 }
 
-/** The consumers that are queues of this virtual host: one without a namespace ignores those of namespaces. */
+/** The consumers that are queues of this virtual host: one without a tenant ignores those of tenants. */
 export async function ownConsumers(
   jetstream: JetStream,
   offline?: readonly string[],
@@ -79,12 +79,12 @@ export async function ownConsumers(
   return (await jetstream.queueConsumers(offline)).filter(({ queue }) => isWord("queue", queue));
 }
 
-/** JetStream as a namespace sees it. Filters and subjects already have the namespace's root. */
-export class NamespacedJetStream implements JetStream {
+/** JetStream as a tenant sees it. Filters and subjects already have the tenant's root. */
+export class TenantJetStream implements JetStream {
   readonly #jetstream: JetStream;
   readonly #prefix: string;
 
-  constructor(jetstream: JetStream, { consumerPrefix }: Namespace) {
+  constructor(jetstream: JetStream, { consumerPrefix }: TenantScope) {
     this.#jetstream = jetstream;
     this.#prefix = consumerPrefix;
   }

@@ -23,7 +23,7 @@ const MESSAGE_OVERHEAD_BYTES = 512;
 
 export interface StorageEffects {
   settle(entry: Entry, how: Settlement): void;
-  /** To be followed by {@link Ledger.remove} when the dead letter is stored. */
+  /** To be followed by {@link UnsettledMap.remove} when the dead letter is stored. */
   deadLetter(entry: Entry, reason: DeathReason): void;
 }
 
@@ -32,7 +32,7 @@ export interface SharedCache {
   bytes: number;
 }
 
-export class Ledger {
+export class UnsettledMap {
   readonly entries: Map<number, Entry> = new Map();
   readonly newMessages: NewMessages<Entry> = new NewMessages(this.entries, ({ message }) => message);
   /** Entries whose dead letters are not stored yet. */
@@ -70,7 +70,7 @@ export class Ledger {
     let ready = 0;
     for (const level of levels) ready += level.ready.length;
     if (this.entries.size === ready + this.#held + this.dying) return undefined;
-    return `the ledger has ${this.entries.size} entries, but ${ready} are ready, ${this.#held} held and ${this.dying} dying`;
+    return `the unsettled map has ${this.entries.size} entries, but ${ready} are ready, ${this.#held} held and ${this.dying} dying`;
   }
 
   entriesOf(level: Level): Entry[] {
