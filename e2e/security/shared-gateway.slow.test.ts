@@ -1,4 +1,4 @@
-// The NATS logins of a gateway share its gateway: their clients see one queue, and NATS still decides what each may do.
+// The NATS logins of a gateway share its queues: their clients see one queue, and NATS still decides what each may do.
 import { openBucket, Topology } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";

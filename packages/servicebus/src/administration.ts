@@ -91,7 +91,7 @@ export interface RuntimeCounts extends MessageCounts {
 export interface ServiceBusAdministration {
   /** The namespace's name: that of its key, or the one in the entity file. */
   readonly name?: string | undefined;
-  /** By name. */
+  /** The entities are sorted by name. */
   list(kind: "queue" | "topic", page?: Page): Promise<readonly AdministeredEntity[]>;
   subscriptions(topic: string, page?: Page): Promise<readonly AdministeredEntity[]>;
   /** A queue, a topic or a subscription; undefined where there is none. */

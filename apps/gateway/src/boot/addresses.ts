@@ -6,7 +6,7 @@ import type { Gateway } from "./boot.ts";
 export interface Addresses {
   /** For AMQP 0-9-1 and 1.0 clients. It contains no credentials. */
   readonly url: string;
-  /** The same over TLS. */
+  /** The URL for AMQP clients that use TLS. */
   readonly tlsUrl?: string | undefined;
   /** For Azure Service Bus clients, with the emulator's key. */
   readonly connectionString: string;

@@ -12,7 +12,7 @@ export interface AmqpUri {
   readonly password: string | undefined;
   readonly vhost: string;
   readonly query: Readonly<Record<string, string>>;
-  /** Without its password. */
+  /** The URI without its password. */
   readonly shown: string;
 }
 

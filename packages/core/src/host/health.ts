@@ -245,7 +245,7 @@ export class JetStreamListeners implements JetStreamListener {
       if (consumer.startsWith(prefix)) listener.consumerLeaderChanged?.(consumer.slice(prefix.length));
   }
 
-  /** As {@link consumerLeaderChanged}. */
+  /** Notifies the virtual host that the consumer belongs to. */
   consumerUpdated(state: ConsumerState): void {
     for (const [listener, prefix] of this.#joined)
       if (state.queue.startsWith(prefix))
@@ -256,7 +256,7 @@ export class JetStreamListeners implements JetStreamListener {
     for (const listener of this.#listeners) listener.streamUpdated?.(queueId);
   }
 
-  /** As {@link consumerLeaderChanged}: each is told of its own queues. */
+  /** Tells each virtual host which of its own queues lack their consumers. */
   consumersMissing(names: readonly string[]): void {
     for (const [listener, prefix] of this.#joined) {
       const own = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
@@ -264,7 +264,7 @@ export class JetStreamListeners implements JetStreamListener {
     }
   }
 
-  /** As {@link consumerLeaderChanged}. */
+  /** Asks the virtual host that the consumer belongs to. */
   async held(consumer: string): Promise<Held | undefined> {
     const asked = [...this.#joined].filter(([, prefix]) => consumer.startsWith(prefix));
     const answers = await Promise.all(

@@ -166,7 +166,7 @@ export interface JetStreamListener extends ConnectionsListener {
   consumerLeaderChanged?(queue: string): void;
   /** NATS has executed an update that this gateway was not waiting for. */
   consumerUpdated?(state: ConsumerState): void;
-  /** Likewise, of the stream of that stream queue. */
+  /** NATS has updated a stream queue's stream while this gateway was not waiting for it. */
   streamUpdated?(queueId: number): void;
   /** The trim has found that these queues lack their consumers. */
   consumersMissing?(queues: readonly string[]): void;

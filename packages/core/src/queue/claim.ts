@@ -41,7 +41,7 @@ export class Claim {
   owner: Owner | undefined;
   /** The messages that earlier owners on this gateway removed. */
   removedBefore: number = 0;
-  /** By level. */
+  /** The progress of each priority level. */
   readonly progress: Map<string, Progress> = new Map();
   readonly #context: ClaimContext;
   readonly #queue: Queue;

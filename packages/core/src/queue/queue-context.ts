@@ -28,13 +28,10 @@ export interface QueueContext {
   readonly topology: Topology;
   readonly peers: Peers;
   readonly clock: Clock;
-  /** Shared by all virtual hosts of the gateway. */
+  /** All virtual hosts of the gateway share this budget, the two paces and the slices. */
   readonly recoveries: RecoveryBudget;
-  /** Likewise. */
   readonly checkpoints: CheckpointPace;
-  /** Likewise. */
   readonly steps: StepPace;
-  /** Likewise. */
   readonly slices: Slices;
   readonly log: Log;
   readonly discards?: DiscardRecorder;

@@ -18,7 +18,7 @@ const WRITTEN_BACK_MS = 60_000;
 interface SavedState {
   /** The checksum of the configuration. It covers the time of creation, so a later consumer of the same name has another. */
   readonly checksum: string;
-  /** In base64. */
+  /** The consumer's state, encoded in base64. */
   readonly state: string;
   /** Of the consumer's folder. */
   readonly modifiedMs: number;

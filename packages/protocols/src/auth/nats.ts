@@ -25,7 +25,7 @@ export type NatsLogin =
 export interface NatsPair {
   readonly publishing: NatsClient;
   readonly delivering: NatsClient;
-  /** Once, in order. */
+  /** Closes both connections in order. Call it only once. */
   close(): Promise<void>;
 }
 

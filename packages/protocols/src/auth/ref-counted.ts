@@ -17,7 +17,7 @@ export interface Resource {
 /** One use of a resource. */
 export interface Reference<T> {
   readonly resource: T;
-  /** Once. */
+  /** Ends this use of the resource. Call it only once. */
   leave(): void;
 }
 

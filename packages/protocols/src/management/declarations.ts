@@ -33,7 +33,7 @@ export interface QueueDeclaration {
   readonly exclusive?: boolean;
   readonly autoDelete?: boolean;
   readonly arguments?: JsonObject;
-  /** As {@link ExchangeDeclaration.policy}. */
+  /** See {@link ExchangeDeclaration.policy}. */
   readonly policy?: JsonObject;
 }
 

@@ -155,7 +155,7 @@ export class Server {
     return answer;
   }
 
-  /** Of all ports. */
+  /** Counts the connections of all ports. */
   statistics(): ConnectionStatistics {
     return this.#registry.statistics();
   }

@@ -12,7 +12,7 @@ const MAX_CORRELATION_FILTERS = 100_000;
 const MAX_SUBSCRIPTIONS = 2_000;
 const MAX_ENTITIES = 10_000;
 const MAX_PARTITIONED_ENTITIES = 100;
-/** Of one partition. */
+/** The sizes that one partition can have. */
 const SIZES_MB: readonly number[] = [1, 2, 3, 4, 5].map((gigabytes) => gigabytes * 1_024);
 const PARTITIONS = 16;
 

@@ -108,7 +108,7 @@ export class EntityRecords implements Described {
     return record?.isEnding === true ? undefined : record;
   }
 
-  /** By name. */
+  /** The subscriptions are sorted by name. */
   subscriptions(topic: string): readonly EntityRecord[] {
     return [...(this.#byTopic.get(topic) ?? [])].sort().flatMap((path) => this.get(path) ?? []);
   }

@@ -24,7 +24,7 @@ export class SubscriptionRules {
     this.#path = path;
   }
 
-  /** By name. */
+  /** The rules are sorted by name. */
   get list(): readonly RuleDescription[] {
     const rules = this.#records.get(this.#path)?.rules ?? [];
     return [...rules].sort((one, other) => (one.name.toLowerCase() < other.name.toLowerCase() ? -1 : 1));

@@ -29,7 +29,7 @@ interface Tally {
   largest: number;
 }
 
-/** By subject token. */
+/** The keys are subject tokens. */
 type Tallies = Map<string, Tally>;
 
 interface Page extends ListedRange {

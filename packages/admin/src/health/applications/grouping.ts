@@ -1,7 +1,7 @@
 /** Groups a list whose length clients choose, and lets other work run in between. */
 import { OBJECT_COST, Slices } from "@amqp/util";
 
-/** As `Map.groupBy`. */
+/** Groups like `Map.groupBy`, but lets other work run in between. */
 export async function groupInSlices<Item, Key>(
   items: Iterable<Item>,
   keyOf: (item: Item) => Key,

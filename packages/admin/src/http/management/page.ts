@@ -10,7 +10,7 @@ import { gzipSync } from "node:zlib";
 import type { SignOn } from "../options.ts";
 import { MethodNotAllowed, notFound } from "./answer.ts";
 
-/** By their paths. */
+/** Maps a URL's path to the name and the content type of its file. */
 export const FILES: Readonly<Record<string, readonly [string, string]>> = {
   "/": ["index.html", "text/html; charset=utf-8"],
   "/page.js": ["page.js", "text/javascript; charset=utf-8"],

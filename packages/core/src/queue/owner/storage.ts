@@ -38,7 +38,7 @@ export interface LevelStorage {
   /** Purges a long backlog without reading it, if that can begin before the deadline. Resolves to the number of its messages. */
   skip(upTo: number, deadline: number): Promise<number>;
   bindingChanged(): void;
-  /** Once a second. */
+  /** Runs once a second. */
   tick(): void;
 
   // Counting the ready messages.

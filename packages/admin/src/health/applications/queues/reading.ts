@@ -11,7 +11,7 @@ export interface Holder {
   /** The sequence and the age of its oldest delivery. */
   readonly sequence: number;
   readonly heldMs: number;
-  /** As in `HeldReport`. */
+  /** `HeldReport` explains these two fields. */
   readonly finished?: number | undefined;
   readonly passed?: number | undefined;
   /** The deliveries that it keeps on purpose until they are due. */
@@ -36,7 +36,7 @@ export interface Reading {
   readonly acknowledged: number;
   /** Changes whenever a client settles a message in any way. */
   readonly settled: number;
-  /** As in `QueueCounters`. */
+  /** `QueueCounters` explains these two fields. */
   readonly looped?: number | undefined;
   readonly recovered?: number | undefined;
   readonly got?: number | undefined;
