@@ -300,12 +300,16 @@ describe("an AMQP request", () => {
     await channel.unbindQueue("to-any", "amq.topic", "#");
   });
 
-  it("for an absent service among several is rejected after the timeout", async () => {
-    const { channel, dead } = await withDeadLetters("to-none");
-    await define(http(), "none", toNats("to-none", "none.>", { "call-timeout": 0.2 }));
-    void (await caller(channel))("to-none", "unheard");
-    const { content, properties } = await next(dead);
-    expect([`${content}`, properties.headers?.["x-first-death-reason"]]).toEqual(["unheard", "rejected"]);
+  it("for an absent service among several outlasts the timeout, however many wait", { timeout: 120_000 }, async () => {
+    const requests = 10_100;
+    const channel = await open(1);
+    await define(http(), "tardy", toNats("to-tardy", "tardy.>", { "call-timeout": 0.2 }));
+    for (let request = 0; request < requests; request++) channel.sendToQueue("to-tardy", Buffer.from(`${request}`));
+    const unsettled = async () => (await http().get("queues/%2F/to-tardy")).messages_unacknowledged;
+    await expect.poll(unsettled, { timeout: 60_000 }).toBeGreaterThan(10_000);
+    const served = new Set<string>();
+    await startService("tardy.to-tardy", (_, message) => void (served.add(message.string()) && message.respond()));
+    await expect.poll(() => served.size, { timeout: 60_000 }).toBe(requests);
   });
 
   it("is rejected after the timeout, and never sent twice", async () => {

@@ -26,8 +26,7 @@ export class CallsToService implements Calls {
   constructor(session: CallSession) {
     this.#session = session;
     this.#queue = session.definition.amqp.queue ?? "";
-    const { subject, timeoutMs } = session.definition;
-    this.#waiting = hasWildcard(subject) ? new WaitingRequests(timeoutMs) : undefined;
+    this.#waiting = hasWildcard(session.definition.subject) ? new WaitingRequests() : undefined;
     // Each request that waits for a service listens to the signal.
     setMaxListeners(0, this.#stopping.signal);
   }
@@ -95,8 +94,8 @@ export class CallsToService implements Calls {
     blocked(reason);
     // One client's routing key must not hold up the calls of the others.
     if (this.#waiting !== undefined) {
-      if (answer === "no-responders" && this.#waiting.add(subject, delivery.sequence, release)) return "waits";
-      throw new Error(reason);
+      if (answer === "denied") throw new Error(reason);
+      if (this.#waiting.add(subject, release)) return "waits";
     }
     await sleep(RETRY_DELAY_MS, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
     // The queue delivers it again, unless it has expired.
