@@ -85,6 +85,14 @@ it("a message that can never be stored is rejected and reported, and blocks no o
   );
 });
 
+it("a message that fits only without an added id is forwarded without it", async () => {
+  const channel = await declare("tight");
+  const sizes = [1_140, 1_150, 1_160].map((spare) => (site.nats.nats.info?.max_payload ?? 0) - spare);
+  for (const size of sizes) await site.nats.stream.publish("amqp.tight-in", Buffer.alloc(size, "x"));
+  await untilDepth("to-tight", sizes.length);
+  expect((await drain(channel, "to-tight")).map((body) => body.length)).toEqual(sizes);
+});
+
 it("a full queue beside a stream queue repeats no copies", async () => {
   const channel = await declare("narrow", { "x-max-length": 2, "x-overflow": "reject-publish" });
   await channel.assertQueue("log", { arguments: { "x-queue-type": "stream" } });

@@ -25,7 +25,12 @@ export function inletRoute(
 ): PumpRoute<LocalEndpoint, LocalEndpoint> {
   const { vhost, name } = inlet;
   const configured = readEventProperties(inlet.properties, "dest-publish-properties");
-  const convert = (delivery: Delivery): RelayedMessage => toMessage(delivery, inlet, configured);
+  const convert = (source: LocalEndpoint, delivery: Delivery): RelayedMessage => {
+    const message = { exchange: inlet.exchange, routingKey: delivery.routingKey, ...contentOf(delivery) };
+    const completed = withProperties(message, () => stableId(delivery, inlet), configured);
+    // The added properties must not cost a message that fits only without them.
+    return source.checkMessage(completed)?.name === "message-too-large" ? message : completed;
+  };
   return {
     openSource: openAmqp,
     prepareSource: async (source, receiver) => {
@@ -34,7 +39,11 @@ export function inletRoute(
       await adoptInlet(source.management, inlet).catch((err: unknown) =>
         log.warn({ err, vhost, shovel: name }, "an inlet could not be guarded"),
       );
-      await source.subscribe(name, toPrefetch(undefined), receiveDeliveries(receiver, convert));
+      await source.subscribe(
+        name,
+        toPrefetch(undefined),
+        receiveDeliveries(receiver, (delivery) => convert(source, delivery)),
+      );
       return Number.POSITIVE_INFINITY;
     },
     openDestination: openAmqp,
@@ -45,13 +54,12 @@ export function inletRoute(
   };
 }
 
-function toMessage(delivery: Delivery, inlet: Inlet, configured: Properties): RelayedMessage {
-  const message = { exchange: inlet.exchange, routingKey: delivery.routingKey, ...contentOf(delivery) };
+function withProperties(message: RelayedMessage, newId: () => string, configured: Properties): RelayedMessage {
   try {
     const own = decodeProperties(message.properties);
-    if (own.messageId !== undefined && inlet.properties === undefined) return message;
+    if (own.messageId !== undefined && Object.keys(configured).length === 0) return message;
     // NServiceBus refuses a message without an id.
-    const messageId = own.messageId ?? stableId(delivery, inlet);
+    const messageId = own.messageId ?? newId();
     return { ...message, properties: encodeProperties(joinProperties({ ...own, messageId }, configured)) };
   } catch {
     // A text that is not UTF-8 can be too long to encode again.
