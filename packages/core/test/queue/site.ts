@@ -263,7 +263,7 @@ export class Cursor {
       slices: new Slices(),
       log: QUIET,
       codec: { ...silentCodec, expirationOf },
-      deadLetters: { send: async () => true },
+      deadLetters: { send: async () => true, owed: new Set() },
       profile: "hip",
     });
     site.cursors.set(id, this);
