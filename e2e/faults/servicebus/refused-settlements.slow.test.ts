@@ -182,13 +182,29 @@ it.for([false, true])("a refused deferral waits for room uncounted; with session
   const makeRoom = await fillReserve(gateway, NO_RECORDS);
   const receiver = RequiresSession ? await sdk.acceptSession("jobs", "a") : sdk.createReceiver("jobs");
   const message = await receiveOne(receiver);
-  const refusedAfter = performance.now();
   await expect(receiver.deferMessage(message)).rejects.toMatchObject({ code: "QuotaExceeded" });
   await sleep(100);
   expect(await receiveOne(receiver)).toMatchObject({ body: 1 });
+  expect(await receiver.receiveMessages(1, { maxWaitTimeInMs: 3_000 })).toEqual([]);
   await makeRoom();
   const again = await receiveOne(receiver);
   expect(again).toMatchObject({ body: 0, deliveryCount: 0 });
-  expect(performance.now() - refusedAfter).toBeGreaterThan(9_000);
   await receiver.deferMessage(again);
+});
+
+it("refused deferrals return when there is room, before they expire", { timeout: 120_000 }, async () => {
+  // At their pace in full storage, the last of these would return after 85 seconds.
+  const count = 600;
+  const { gateway } = await start(count, { DefaultMessageTimeToLive: "PT1M" });
+  const makeRoom = await fillReserve(gateway, NO_RECORDS);
+  const client = await dotNet(gateway);
+  const link = await client.receiver("jobs", 2 * count, true);
+  const taken: Taken[] = [];
+  while (taken.length < count) taken.push(await client.take(link));
+  const small = { ...failed, undeliverableHere: true, messageAnnotations: fields({ text: "later" }) };
+  for (const outcome of await Promise.all(taken.map((each) => client.settle(each, undefined, small))))
+    expect(outcome).toMatchObject(REFUSAL);
+  await makeRoom();
+  for (let returned = 0; returned < count; returned++)
+    expect(await client.take(link)).toMatchObject({ deliveryCount: 0 });
 });
