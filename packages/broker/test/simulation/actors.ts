@@ -6,6 +6,7 @@ import { EXCHANGE, type Site, violate } from "./site.ts";
 import { random, sleep, time, until } from "./time.ts";
 
 const LIMIT = 6;
+const TARGET_DRAIN_MS = 10_000;
 const KEYS = ["a.*", "b.*", "a.#"];
 
 export const ROLES = ["plain", "renewed", "purged", "ranked", "limited", "overflowing", "moved", "exclusive"] as const;
@@ -79,15 +80,19 @@ export class Actor {
     const left = await client.count(this.queue);
     if (left > 0) violate(`the drained queue ${this.queue} counts ${left} messages`);
     if (this.#role !== "overflowing") for (const queue of this.#queues) client.history.drained.set(queue, time.now);
-    else
-      for (const { id, routingKey, outcome } of client.history.publishes)
-        if (
-          routingKey === this.queue &&
-          outcome === "acked" &&
-          !this.#hasCome(client, id) &&
-          !this.#site.deleted.has(id)
-        )
-          violate(`${id} left ${this.queue} without a dead letter`);
+    else {
+      const missing = () =>
+        client.history.publishes.filter(
+          ({ id, routingKey, outcome }) =>
+            routingKey === this.queue &&
+            outcome === "acked" &&
+            !this.#hasCome(client, id) &&
+            !this.#site.deleted.has(id),
+        );
+      // The drain has emptied the queue, but the target may still be delivering its backlog.
+      await until(() => missing().length === 0, TARGET_DRAIN_MS);
+      for (const { id } of missing()) violate(`${id} left ${this.queue} without a dead letter`);
+    }
     await sleep(1);
     for (const queue of this.#queues) await client.delete(queue);
     await client.lose();

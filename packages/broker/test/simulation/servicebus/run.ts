@@ -249,7 +249,8 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
   world.haveFaultsEnded = true;
   for (const entity of unattended.flat()) void new Worker(world, entity).work();
   await awaitProgress(world, world.keptMessages);
-  const [receiversWait, unseenLocksEnd] = [time.now, faultsEnd + lockMs + ACK_WAIT_MARGIN_MS + 1_000];
+  // Those messages return together, and a receiver needs some seconds for their jobs.
+  const [receiversWait, unseenLocksEnd] = [time.now, faultsEnd + lockMs + ACK_WAIT_MARGIN_MS + 10_000];
   do await sleep(1_000);
   while (world.ledger.checkRemaining(receiversWait, unseenLocksEnd) && record.violations.length === 0);
   if (site.nats.peakBytes > STORAGE_LIMIT_BYTES)
