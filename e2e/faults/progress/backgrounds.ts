@@ -90,9 +90,11 @@ const flood: Background = {
   async prepare(site, queue, completed) {
     const channel = await site.channel();
     await channel.assertQueue(queue, { messageTtl: 500 });
+    // The operations wait for the disk. Transient messages do not, so their number would measure the disk's speed.
+    const options = { persistent: true };
     const publish = (): void =>
       unlessClosed(() =>
-        channel.sendToQueue(queue, JOB, {}, (error) => {
+        channel.sendToQueue(queue, JOB, options, (error) => {
           completed();
           if (!error) publish();
         }),
