@@ -44,7 +44,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "client/unacked.ts": { MAX_REMEMBERED_SETTLEMENTS: [] },
   "client/unstored.ts": { STORE_AFTER_SETTLEMENTS: [1, 5], MAX_SETTLEMENTS: [] },
   "client/memory-budget.ts": { freeBytes: [] },
-  "leader/bindings/rebinds.ts": { ROUNDS_PER_EXAMINATION: [1, 2] },
+  "bindings/rebinds.ts": { ROUNDS_PER_EXAMINATION: [1, 2] },
   "reader/body-balance.ts": { CHANGE_COST_BYTES: [1, 50_000], SECOND_READ_BYTES: [1] },
   "util/nats-time.ts": { slowestOffsetMs: [], servers: [] },
   "util/alarms.ts": { watches: [] },
