@@ -12,3 +12,7 @@ it("each known race ends well", async () => {
 it("the model skips the redelivery of a message that was deleted while its server lagged", async () => {
   expect(await simulate("1800582", "1")).toBe("0 of 1 runs failed\n");
 });
+
+it("a length limit counts a message that was lost on its way to the backlog's reader", async () => {
+  expect(await simulate("2001999", "1")).toBe("0 of 1 runs failed\n");
+});

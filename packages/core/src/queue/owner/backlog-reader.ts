@@ -93,11 +93,12 @@ export class BacklogReader {
       let isEmpty = false;
       while (this.#reading === reading) {
         const { messages, reason } = await fetch.request(isEmpty ? 1 : BATCH_MESSAGES, isEmpty);
+        // Such a batch may lack a message before its last one, so the next cursor reads it again.
+        if (reason === "gone" || reason === "lost") return;
         if (!messages.every((message) => this.#storage.membership.holds(message))) await topology.sync();
         if (this.#reading !== reading) return;
         for (const message of messages) this.#add(message);
         this.#parts.changed();
-        if (reason === "gone" || reason === "lost") return;
         isEmpty = reason !== undefined;
       }
     } finally {
