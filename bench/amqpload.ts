@@ -45,8 +45,8 @@ export class Amqpload {
   }
 
   /**
-   * One sample; each call of a list before the last prepares it. `{other}` in a call is the port of another server of the same
-   * cluster. `limit`: seconds after which each has failed.
+   * One sample; each call of a list before the last prepares it. `{other}` in a call is the port of another server of
+   * the same cluster. `limit`: seconds after which each has failed.
    */
   async run(calls: string | readonly string[], target: Target, limit: number = LIMIT): Promise<Sample> {
     const program = target.name === "bus" ? this.#natsload : this.#amqpload;

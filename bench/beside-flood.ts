@@ -8,7 +8,10 @@ import type { Target } from "./targets.ts";
 const PROBE_INTERVAL_MS = 10;
 const QUEUE = "bystander";
 
-/** Resolves to the median wait in milliseconds. The flood has neither confirms nor acknowledgements, so only the broker slows it. */
+/**
+ * Resolves to the median wait in milliseconds. The flood has neither confirms nor acknowledgements, so only the broker
+ * slows it.
+ */
 export async function waitBesideFlood(load: Amqpload, target: Target, bytes: number, count: number): Promise<number> {
   const connection = await connect(`amqp://127.0.0.1:${target.port}`, { noDelay: true });
   const channel = await connection.createChannel();

@@ -1,4 +1,5 @@
-// Prints the time of one call after another, between AMQP clients and across a shovel for calls, from alternating rounds.
+// Prints the time of one call after another, between AMQP clients and across a shovel for calls, from alternating
+// rounds.
 //
 //   node bench/calls.ts [ROUNDS]
 import { connect as connectNats } from "@nats-io/transport-node";

@@ -39,8 +39,8 @@ export async function compare({ title, rows, ...start }: Part, load: Amqpload, h
 }
 
 /**
- * For so long each runs the row before: what a broker does that has served for weeks is measured. A new gateway's code is compiled
- * after some 100,000 messages.
+ * For so long each runs the row before: what a broker does that has served for weeks is measured. A new gateway's code
+ * is compiled after some 100,000 messages.
  */
 async function warmUp(row: Row, load: Amqpload, target: Target, { scale, warmUpMs }: Effort): Promise<void> {
   const until = performance.now() + warmUpMs;

@@ -1,5 +1,6 @@
-// `npm run bench`: every row on our gateway, on RabbitMQ 4 and on nats-server alone, interleaved, as a table with verdicts; the
-// same on three servers each; then the rows that are ours alone; then the codecs and the translator by themselves.
+// `npm run bench`: every row on our gateway, on RabbitMQ 4 and on nats-server alone, interleaved, as a table with
+// verdicts; the same on three servers each; then the rows that are ours alone; then the codecs and the translator by
+// themselves.
 //
 //   npm run bench -- [quick|full] [--only WORDS] [--no-reference] [--no-micro]
 //

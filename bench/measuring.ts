@@ -1,6 +1,6 @@
-// What measuring costs: the message rate beside a backlog while a monitor asks for sizes, holders and rates, against the rate without one.
-// Usage: node bench/measuring.ts [--rounds 3] [--scale 1] [--baseline CHECKOUT]
-// The counters on a message's path cannot be turned off. To include them, name a built checkout that lacks them as the baseline.
+// What measuring costs: the message rate beside a backlog while a monitor asks for sizes, holders and rates, against
+// the rate without one. Usage: node bench/measuring.ts [--rounds 3] [--scale 1] [--baseline CHECKOUT] The counters on a
+// message's path cannot be turned off. To include them, name a built checkout that lacks them as the baseline.
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";

@@ -20,7 +20,10 @@ function start(): ReturnType<typeof startOurs> {
   return startOurs(values.bin === undefined ? { env } : { env, program: [process.execPath, values.bin] });
 }
 
-/** Workers reject every job, and each job returns after a second. Another connection waits for one confirm after another. */
+/**
+ * Workers reject every job, and each job returns after a second. Another connection waits for one confirm after
+ * another.
+ */
 async function measureRetryLoops(): Promise<void> {
   const { gateway, pids } = await start();
   const open = async (): Promise<ConfirmChannel> =>

@@ -17,7 +17,9 @@ export interface Comparison {
   readonly isWait: boolean;
 }
 
-/** Describes each figure that is further behind the mean of the baseline's two runs than those differ from each other. */
+/**
+ * Describes each figure that is further behind the mean of the baseline's two runs than those differ from each other.
+ */
 export function findRegressions({ own, baseline, control, isWait }: Comparison): string[] {
   const percent = (ratio: number): string => `${Math.round(100 * (ratio - 1))} %`;
   const judge = (label: string, costOf: (figures: Figures) => number): string[] => {

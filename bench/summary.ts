@@ -1,6 +1,7 @@
 // Prints the table of docs/operators/performance.md: the rates of the gateway and of RabbitMQ, from alternating rounds.
 //
-//   node bench/summary.ts [--rounds N] [--only PATTERN] [--baseline CHECKOUT] [--default-profile] [--relay] [--delay MS]
+//   node bench/summary.ts [--rounds N] [--only PATTERN] [--baseline CHECKOUT] [--default-profile] [--relay] [--delay
+//   MS]
 //
 // README.md explains the options.
 import { resolve } from "node:path";
@@ -72,7 +73,10 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "wait beside a flood of 1 MiB bodies, in ms": (target) => waitBesideFlood(load, target, 1024 * 1024, 300),
 };
 
-/** The bare relay's counterparts of the scenarios in which the gateway is behind RabbitMQ, with their operations in a round. */
+/**
+ * The bare relay's counterparts of the scenarios in which the gateway is behind RabbitMQ, with their operations in a
+ * round.
+ */
 const RELAYED: Readonly<Record<string, readonly [keyof typeof FLOORS, number]>> = {
   "RPC over a reply queue": ["rpc", PATTERNS.rpc.count],
   "declare the queue before each publish": ["redeclare", PATTERNS.redeclare.count],

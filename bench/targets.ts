@@ -1,5 +1,6 @@
-// What is measured: our gateway with its embedded nats-server, in its default configuration, and RabbitMQ 4; then three servers of each.
-// The reference is one that runs already (AMQP_BENCH_REFERENCE=<port>:<pid>), or is started by rabbitmq.sh beside this file.
+// What is measured: our gateway with its embedded nats-server, in its default configuration, and RabbitMQ 4; then three
+// servers of each. The reference is one that runs already (AMQP_BENCH_REFERENCE=<port>:<pid>), or is started by
+// rabbitmq.sh beside this file.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";

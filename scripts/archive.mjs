@@ -1,6 +1,7 @@
 /**
- * `npm run archive` builds an archive for this system into release/: the gateway, Node.js and nats-server, with their licences.
- * It starts the result once. `--for-release` refuses a nats-server with known faults, and uncommitted changes.
+ * `npm run archive` builds an archive for this system into release/: the gateway, Node.js and nats-server, with their
+ * licences. It starts the result once. `--for-release` refuses a nats-server with known faults, and uncommitted
+ * changes.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,7 +1,7 @@
 /**
- * Bundles one package's JavaScript: a file for each named entry point, and one for each part that they share or load later.
- * Node resolves, reads and links every file separately: from 550 files the gateway took twice as long to start. Other packages
- * stay external, and tsc writes the declarations.
+ * Bundles one package's JavaScript: a file for each named entry point, and one for each part that they share or load
+ * later. Node resolves, reads and links every file separately: from 550 files the gateway took twice as long to start.
+ * Other packages stay external, and tsc writes the declarations.
  *
  * Each package's script `bundle` runs it in its folder: `node ../../scripts/bundle.mjs index`.
  */

@@ -1,8 +1,8 @@
 /**
  * `npm run check`: everything CI refuses besides failing tests. Format, lint and the import rules (biome), types (tests
- * included), what the packages export (api-reports.mjs), the licences of their dependencies (licenses.mjs), and, for each
- * package, the tarball that would be published (publint, are-the-types-wrong, its licence). Every check runs even when an
- * earlier one failed, so that one run names all there is to do.
+ * included), what the packages export (api-reports.mjs), the licences of their dependencies (licenses.mjs), and, for
+ * each package, the tarball that would be published (publint, are-the-types-wrong, its licence). Every check runs even
+ * when an earlier one failed, so that one run names all there is to do.
  */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,8 @@ import { packageFolders, turbo } from "./workspace.mjs";
 
 /**
  * @param {NodeJS.ProcessEnv} env
- * @param {...(pass: Pass) => Promise<void>} groups the checks to run side by side: `lint`, `types`, `reports`, `published`
+ * @param {...(pass: Pass) => Promise<void>} groups the checks to run side by side: `lint`, `types`, `reports`,
+ * `published`
  * @returns {Promise<number>} the exit code: 0 when every check passed
  */
 export async function check(env, ...groups) {

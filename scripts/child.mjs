@@ -1,7 +1,7 @@
 /**
- * Child processes as run.mjs needs them: output goes straight through, the child's exit code becomes ours, and signals reach it
- * once. Ctrl-C goes to the whole foreground group by itself, so SIGINT is forwarded only to a child that may get it twice;
- * SIGTERM and SIGHUP are sent to one process and are passed on.
+ * Child processes as run.mjs needs them: output goes straight through, the child's exit code becomes ours, and signals
+ * reach it once. Ctrl-C goes to the whole foreground group by itself, so SIGINT is forwarded only to a child that may
+ * get it twice; SIGTERM and SIGHUP are sent to one process and are passed on.
  */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -11,7 +11,10 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 
 /** @import { ChildProcess, SpawnOptions } from "node:child_process" */
-/** @typedef {Pick<SpawnOptions, "cwd" | "env" | "stdio" | "detached"> & {forwardInterrupt?: boolean, started?: (child: ChildProcess) => void}} Options */
+/**
+ * @typedef {Pick<SpawnOptions, "cwd" | "env" | "stdio" | "detached"> & {forwardInterrupt?: boolean, started?: (child:
+ * ChildProcess) => void}} Options
+ */
 
 /** @type {NodeJS.Signals[]} */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
@@ -101,7 +104,10 @@ export async function output(command, args, options = {}) {
 
 const PARENT_POLL_MS = 200;
 
-/** npm forwards SIGTERM to the script's shell only, and dash dies without passing it on. Treats the shell's end as SIGTERM. */
+/**
+ * npm forwards SIGTERM to the script's shell only, and dash dies without passing it on. Treats the shell's end as
+ * SIGTERM.
+ */
 export function stopWithParent() {
   const parent = process.ppid;
   const timer = setInterval(() => {

@@ -1,4 +1,7 @@
-/** The committed table of the slow test files' costs. A run with AMQP_TEST_COSTS=1 updates it, and `.ci/run --quick` reads it. */
+/**
+ * The committed table of the slow test files' costs. A run with AMQP_TEST_COSTS=1 updates it, and `.ci/run --quick`
+ * reads it.
+ */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 

@@ -1,8 +1,8 @@
 /**
  * Shortens the start of Node.js for the checks and tests, which start it more than a thousand times.
  *
- * Node's own builds contain a startup snapshot with their built-in modules compiled. Builds with a shared library, such as
- * conda-forge's, compile them at every start, which is two fifths of a gateway's. They get the snapshot as a file.
+ * Node's own builds contain a startup snapshot with their built-in modules compiled. Builds with a shared library, such
+ * as conda-forge's, compile them at every start, which is two fifths of a gateway's. They get the snapshot as a file.
  */
 import { mkdirSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -18,7 +18,8 @@ const PROGRAM = `const { Console } = console;
 require("node:v8").startupSnapshot.addDeserializeCallback(() => (console.Console ??= Console));`;
 
 /**
- * Returns `env` with a compile cache and, where `node` needs one, a snapshot. No other Node.js can start with that snapshot.
+ * Returns `env` with a compile cache and, where `node` needs one, a snapshot. No other Node.js can start with that
+ * snapshot.
  * @param {NodeJS.ProcessEnv} env
  * @param {string} node
  */

@@ -1,6 +1,6 @@
 /**
- * Finds the nats-server for tests and benchmarks, and passes it on as NATS_SERVER_BIN. It needs a build, because the finder is
- * part of the gateway, which must also work outside this repository.
+ * Finds the nats-server for tests and benchmarks, and passes it on as NATS_SERVER_BIN. It needs a build, because the
+ * finder is part of the gateway, which must also work outside this repository.
  */
 import { root } from "./child.mjs";
 

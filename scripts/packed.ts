@@ -1,5 +1,5 @@
-// A package as its users get it: the tarball, installed alone in an empty folder. Tarballs of this repository stand for what it
-// needs of it; only other dependencies come from the registry.
+// A package as its users get it: the tarball, installed alone in an empty folder. Tarballs of this repository stand for
+// what it needs of it; only other dependencies come from the registry.
 // For the packages' own tests: that it brings its types, runs, and that the examples of its README work as pasted.
 
 import { execFileSync, spawnSync } from "node:child_process";
@@ -35,7 +35,10 @@ export class Packed {
   readonly folder: string;
   readonly #source: string;
 
-  /** Packs the package in `source` as it was built last, and installs it by the manual's recipe, with the packages in `also`. */
+  /**
+   * Packs the package in `source` as it was built last, and installs it by the manual's recipe, with the packages in
+   * `also`.
+   */
   constructor(
     source: string,
     { manager = "npm", also = [] }: { manager?: "npm" | "pnpm"; also?: readonly string[] } = {},

@@ -1,4 +1,7 @@
-/** Builds `standalone/` when npm installs this repository from git. `pnpm install` in a clone runs it too, and needs nothing. */
+/**
+ * Builds `standalone/` when npm installs this repository from git. `pnpm install` in a clone runs it too, and needs
+ * nothing.
+ */
 import { appendFileSync } from "node:fs";
 import { basename, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -25,7 +28,10 @@ if (basename(process.env.npm_execpath ?? "").startsWith("npm")) {
   assemble(fileURLToPath(root));
 }
 
-/** False for `npm install` in the user's own clone. npm sets the first variable in its temporary clone of a git dependency. */
+/**
+ * False for `npm install` in the user's own clone. npm sets the first variable in its temporary clone of a git
+ * dependency.
+ */
 function isDependency() {
   const { _PACOTE_NO_PREPARE_: source, INIT_CWD: cwd = "." } = process.env;
   return source !== undefined || relative(fileURLToPath(root), cwd).startsWith("..");

@@ -1,4 +1,7 @@
-/** Publishes the packages of a built checkout to npm. After a failure, another run publishes the packages that are missing. */
+/**
+ * Publishes the packages of a built checkout to npm. After a failure, another run publishes the packages that are
+ * missing.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { output, run, StepError } from "./child.mjs";
@@ -26,7 +29,8 @@ export async function checkReleasable(cwd, env) {
 }
 
 /**
- * Publishes with pnpm, because npm would leave `workspace:` and `publishConfig.exports` as they are. Then tags the commit.
+ * Publishes with pnpm, because npm would leave `workspace:` and `publishConfig.exports` as they are. Then tags the
+ * commit.
  * @param {string} cwd
  * @param {NodeJS.ProcessEnv} env
  * @returns {Promise<string>} the git tag

@@ -20,7 +20,10 @@ export interface Candidates {
   readonly sample: number;
 }
 
-/** Returns all changed and cheap files. The rest of the budget goes to the filters' files, then to unmeasured ones, then to any. */
+/**
+ * Returns all changed and cheap files. The rest of the budget goes to the filters' files, then to unmeasured ones, then
+ * to any.
+ */
 export function selectFiles({ files, costs, changed, filters, sample }: Candidates, budget: Cost = BUDGET): string[] {
   const costOf = (file: string): Cost => costs[file] ?? ASSUMED_COST;
   const isCheap = ([cpu, duration]: Cost): boolean => cpu < CHEAP[0] && duration < CHEAP[1];

@@ -1,9 +1,9 @@
 /**
- * Prints the tables that come from the code into the documentation: what is not implemented, the differences from RabbitMQ,
- * the settings, the commands, the HTTP routes, the health warnings and the discards.
+ * Prints the tables that come from the code into the documentation: what is not implemented, the differences from
+ * RabbitMQ, the settings, the commands, the HTTP routes, the health warnings and the discards.
  *
- * Run `node scripts/readme.mjs` after changing any of them and building. e2e/docs/readme/tables.test.ts compares the files with
- * the code.
+ * Run `node scripts/readme.mjs` after changing any of them and building. e2e/docs/readme/tables.test.ts compares the
+ * files with the code.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
@@ -22,7 +22,9 @@ import { pathToFileURL } from "node:url";
  * @property {Readonly<Record<string, string>>} reasons
  * @property {Readonly<Record<string, string>>} outcomes
  */
-/** @typedef {{name(): string, summary(): string, description(): string, commands: readonly CommandTree[]}} CommandTree */
+/**
+ * @typedef {{name(): string, summary(): string, description(): string, commands: readonly CommandTree[]}} CommandTree
+ */
 
 /** The documents with tables, relative to the repository. */
 export const DOCUMENTS = [
@@ -161,7 +163,8 @@ function toRow({ env, flag, value, fallback, about, type }) {
 }
 
 /**
- * A document as it should be: what stands between `<!-- name -->` and `<!-- /name -->` is replaced by the table of that name.
+ * A document as it should be: what stands between `<!-- name -->` and `<!-- /name -->` is replaced by the table of that
+ * name.
  * @param {string} text
  * @param {Code} code
  */

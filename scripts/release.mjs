@@ -1,7 +1,7 @@
 /**
- * `npm run release` builds the standalone tarball of the last commit into release/. It works in a copy, so the clone stays as it is.
- * `--packages` adds the npm packages and a bill of materials. `--publish` also publishes the packages, and can be repeated.
- * `npm run release -- codec` builds only the tarballs of that package and its dependencies.
+ * `npm run release` builds the standalone tarball of the last commit into release/. It works in a copy, so the clone
+ * stays as it is. `--packages` adds the npm packages and a bill of materials. `--publish` also publishes the packages,
+ * and can be repeated. `npm run release -- codec` builds only the tarballs of that package and its dependencies.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,7 +1,7 @@
 /**
- * The entry point of `npm start`, `npm test` and every `npm run …`. It provides their prerequisites (the pinned pnpm, the
- * pinned Node if the machine's is too old, the packages, the build, a nats-server) and then runs the command. It is plain
- * JavaScript for Node >= 18 without dependencies, because it runs before anything is installed.
+ * The entry point of `npm start`, `npm test` and every `npm run …`. It provides their prerequisites (the pinned pnpm,
+ * the pinned Node if the machine's is too old, the packages, the build, a nats-server) and then runs the command. It is
+ * plain JavaScript for Node >= 18 without dependencies, because it runs before anything is installed.
  */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";

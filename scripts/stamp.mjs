@@ -1,6 +1,6 @@
 /**
- * A stamp is a file with the hash of a step's inputs, written after the step succeeded. A step whose stamp still matches is
- * skipped.
+ * A stamp is a file with the hash of a step's inputs, written after the step succeeded. A step whose stamp still
+ * matches is skipped.
  */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

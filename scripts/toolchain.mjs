@@ -1,8 +1,8 @@
 /**
- * The pinned toolchain: pnpm unless the user runs that version, and Node where the machine's own is older than the packages ask for. Both stand in
- * tools/toolchain/node_modules. Node is conda-forge's build where micromamba is there; else it comes from the npm registry, as
- * pnpm does: by version and sha512 (tools/toolchain/package-lock.json), without install scripts. Not corepack, not pnpm's
- * useNodeVersion: both download from elsewhere.
+ * The pinned toolchain: pnpm unless the user runs that version, and Node where the machine's own is older than the
+ * packages ask for. Both stand in tools/toolchain/node_modules. Node is conda-forge's build where micromamba is there;
+ * else it comes from the npm registry, as pnpm does: by version and sha512 (tools/toolchain/package-lock.json), without
+ * install scripts. Not corepack, not pnpm's useNodeVersion: both download from elsewhere.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, symlinkSync } from "node:fs";
@@ -20,7 +20,10 @@ const stampFile = new URL("node_modules/.stamp", home);
  * @type {[number, number]}
  */
 export const MIN_NODE_VERSION = [22, 15];
-/** Conda-forge's latest build of this line, since no updater watches this file; npm's is pinned in tools/toolchain/package.json. */
+/**
+ * Conda-forge's latest build of this line, since no updater watches this file; npm's is pinned in
+ * tools/toolchain/package.json.
+ */
 const conda = "nodejs=24";
 /** Parts of a Node installation that running it does not need. */
 const UNUSED = ["include", "share", "conda-meta", "lib/node_modules"];

@@ -1,7 +1,7 @@
 /**
  * A vitest reporter that closes the run with one plain line, `N passed, N failed, N skipped`, for CI's log and for who
- * greps it. Before it stand the most expensive files and folders, and a line for each test that failed or passed only when it was
- * run again. A run that found no test, or a file that could not be loaded, counts as failed.
+ * greps it. Before it stand the most expensive files and folders, and a line for each test that failed or passed only
+ * when it was run again. A run that found no test, or a file that could not be loaded, counts as failed.
  */
 import type { Reporter, TestCase, TestModule } from "vitest/node";
 import { SAMPLE } from "../e2e/harness/full-run.ts";

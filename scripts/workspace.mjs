@@ -23,7 +23,9 @@ export function packageFolders() {
     .filter((folder) => existsSync(new URL("package.json", folder)));
 }
 
-/** The packages that promise no API of their own. The types that the broker and the gateway export from them are public. */
+/**
+ * The packages that promise no API of their own. The types that the broker and the gateway export from them are public.
+ */
 export const LAYERS = ["util", "core", "protocols", "servicebus", "embedded-nats", "admin"];
 
 /**
@@ -55,7 +57,10 @@ export async function installPackages(env, filter = []) {
   stamp(stampFile, value);
 }
 
-/** Whether pnpm has installed all of the lockfile, as a user's own `pnpm install` does. It keeps a copy with the installed parts. */
+/**
+ * Whether pnpm has installed all of the lockfile, as a user's own `pnpm install` does. It keeps a copy with the
+ * installed parts.
+ */
 function isFullyInstalled() {
   return (
     existsSync(installedLockFile) &&

@@ -1,6 +1,7 @@
 /**
- * Bundles the page into the folder that the argument names: scripts and a style sheet with the libraries in them, so that users have no build step and
- * the page loads nothing from elsewhere. The gateway's build runs it. Plain JavaScript, as all scripts.
+ * Bundles the page into the folder that the argument names: scripts and a style sheet with the libraries in them, so
+ * that users have no build step and the page loads nothing from elsewhere. The gateway's build runs it. Plain
+ * JavaScript, as all scripts.
  */
 import { copyFileSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, resolve } from "node:path";

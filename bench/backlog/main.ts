@@ -1,4 +1,5 @@
-// What one backlog costs 200 healthy queues: node bench/backlog/main.ts SHAPE MESSAGES [--mixed] [--quorum] [--hip] [--reference] [--bin GATEWAY]
+// What one backlog costs 200 healthy queues: node bench/backlog/main.ts SHAPE MESSAGES [--mixed] [--quorum] [--hip]
+// [--reference] [--bin GATEWAY]
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type ConfirmChannel, connect } from "amqplib";

@@ -1,5 +1,5 @@
-// The least that any gateway has to do: a process that answers each byte from its client after the fewest NATS requests. It
-// decodes, checks and remembers nothing. `runRelayed` in floors.ts is its client.
+// The least that any gateway has to do: a process that answers each byte from its client after the fewest NATS
+// requests. It decodes, checks and remembers nothing. `runRelayed` in floors.ts is its client.
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { FLOORS, withFloor } from "./floors.ts";

@@ -1,5 +1,5 @@
-// What a message over AMQP 1.0 costs as connections or bodies grow: libqpid-proton sends, each message with its outcome, and then
-// receives.
+// What a message over AMQP 1.0 costs as connections or bodies grow: libqpid-proton sends, each message with its
+// outcome, and then receives.
 import type { ProtonLoad } from "../../e2e/clients/amqp10/proton-c/client.ts";
 import { residentKib } from "../processes.ts";
 import { sendAndReceive } from "../rows/amqp10.ts";

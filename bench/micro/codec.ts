@@ -1,6 +1,7 @@
 // The codec against the clients' own, on the same octets: what a server does most (decode a publish and an ack, split
 // frames) and what it writes most (a delivery, a confirm).
-// amqplib and rabbitmq-client keep theirs in files that are reached by path; amqp-client's view is a subpath of its own.
+// amqplib and rabbitmq-client keep theirs in files that are reached by path; amqp-client's view is a subpath of its
+// own.
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { CommandAssembler, decodeMethod, encodeMethod, FrameDecoder, frame, Writer } from "@amqp/codec";

@@ -1,6 +1,6 @@
 // The AMQP 1.0 codec against rhea's on the same octets: the frames that a busy connection consists of, and a message.
-// rhea keeps its codec in files that are reached by path. It decodes fields when they are asked for, so each call asks for
-// those that any receiver needs.
+// rhea keeps its codec in files that are reached by path. It decodes fields when they are asked for, so each call asks
+// for those that any receiver needs.
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import {

@@ -1,5 +1,5 @@
-// What a message costs the AMQP 1.0 engine: one that a publisher sends, which is settled and its credit given again, and
-// one that a consumer gets and accepts. A call is a turn of 64 of them, as a busy connection has it.
+// What a message costs the AMQP 1.0 engine: one that a publisher sends, which is settled and its credit given again,
+// and one that a consumer gets and accepts. A call is a turn of 64 of them, as a busy connection has it.
 import { ACCEPTED, encodeFrame, encodeProtocolHeader, FrameWriter, ProtocolId } from "@amqp/codec10";
 import { Engine, type Event, type Sender } from "@amqp/engine10";
 import { type Figure, nanoseconds } from "./measure.ts";

@@ -1,4 +1,5 @@
-// What others notice of the deletion of a full queue: the longest that a publish waits for its confirm, beside other queues.
+// What others notice of the deletion of a full queue: the longest that a publish waits for its confirm, beside other
+// queues.
 import amqp, { type ConfirmChannel } from "amqplib";
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs } from "../targets.ts";

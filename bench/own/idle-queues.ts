@@ -1,5 +1,5 @@
-// Publish + consume + ack beside queues that nobody uses: what they cost must not grow with their number. Two gateways, one
-// with them and one without, take turns, so that a machine that others use too is as busy for both.
+// Publish + consume + ack beside queues that nobody uses: what they cost must not grow with their number. Two gateways,
+// one with them and one without, take turns, so that a machine that others use too is as busy for both.
 import type { Amqpload } from "../amqpload.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";
 import { startOurs, type Target } from "../targets.ts";

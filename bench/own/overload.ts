@@ -1,5 +1,6 @@
-// 2,000 clients connect at once while gateway and server are stopped for 90 ms of every 100. Each declares an exclusive queue with
-// three bindings. A client whose connection is refused tries again; one that fails after it was admitted counts.
+// 2,000 clients connect at once while gateway and server are stopped for 90 ms of every 100. Each declares an exclusive
+// queue with three bindings. A client whose connection is refused tries again; one that fails after it was admitted
+// counts.
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "amqplib";

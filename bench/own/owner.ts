@@ -1,5 +1,5 @@
-// What a queue's owner costs: consumers on it and on another gateway, its memory under a backlog, and the pause when it ends.
-// AMQP_BENCH_BASELINE names the program of another build, which then runs in alternating rounds.
+// What a queue's owner costs: consumers on it and on another gateway, its memory under a backlog, and the pause when it
+// ends. AMQP_BENCH_BASELINE names the program of another build, which then runs in alternating rounds.
 import { setTimeout as sleep } from "node:timers/promises";
 import amqp, { type Channel } from "amqplib";
 import { BIN, type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
@@ -102,7 +102,9 @@ async function measureConsumers(servers: 1 | 3, load: Amqpload, { rounds, scale 
   return lines;
 }
 
-/** From the signal until a consumer on another gateway has the message that the owner's client held, in milliseconds. */
+/**
+ * From the signal until a consumer on another gateway has the message that the owner's client held, in milliseconds.
+ */
 async function pauseAfter(signal: NodeJS.Signals, site: Site): Promise<number> {
   const owner = await site.join();
   await pin(owner, signal);

@@ -1,4 +1,5 @@
-// What calls to Service Bus cost as a queue grows tenfold, and what a message costs as its topic's correlation filters do.
+// What calls to Service Bus cost as a queue grows tenfold, and what a message costs as its topic's correlation filters
+// do.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage, encodeValue, typed } from "@amqp/codec10";

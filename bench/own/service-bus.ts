@@ -1,4 +1,5 @@
-// Service Bus beside a plain AMQP 1.0 queue, with the same client: what locks, sequence numbers and deletion by message cost.
+// Service Bus beside a plain AMQP 1.0 queue, with the same client: what locks, sequence numbers and deletion by message
+// cost.
 import { once } from "node:events";
 import rhea, { type Connection, type EventContext, type Sender, type Session } from "rhea";
 import { until } from "../../e2e/harness/patience.ts";

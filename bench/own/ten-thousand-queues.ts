@@ -1,4 +1,5 @@
-// Tens of thousands of durable classic queues under the profile: what they cost while idle, and how long a failure pauses them.
+// Tens of thousands of durable classic queues under the profile: what they cost while idle, and how long a failure
+// pauses them.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Channel, connect } from "amqplib";
 import { type Gateway, startGateway } from "../../e2e/harness/gateway.ts";

@@ -1,4 +1,5 @@
-// How long one client's work pauses the others: node bench/pauses/main.ts [SCENARIO...] [--size N] [--hip] [--reference] [--bin GATEWAY]
+// How long one client's work pauses the others: node bench/pauses/main.ts [SCENARIO...] [--size N] [--hip]
+// [--reference] [--bin GATEWAY]
 import { parseArgs } from "node:util";
 import { BIN } from "../../e2e/harness/gateway.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";

@@ -87,7 +87,10 @@ export async function bindings(stage: Stage, count: number): Promise<void> {
   await stage.row("delete that queue", () => stage.http("DELETE", "/api/queues/%2F/all"));
 }
 
-/** Each queue has its own dead-letter key, and its own pattern for that key. The row lasts for at least one health check. */
+/**
+ * Each queue has its own dead-letter key, and its own pattern for that key. The row lasts for at least one health
+ * check.
+ */
 export async function deadLetterKeys(stage: Stage, count: number): Promise<void> {
   const keys = Array.from({ length: count }, (_, index) => `dead.orders.tenant-${index}`);
   await stage.http("POST", "/api/definitions", {

@@ -1,5 +1,6 @@
-// The same rows by AMQP 1.0 and by Azure Service Bus: libqpid-proton sends messages, each with its outcome, and receives them.
-// RabbitMQ has a native AMQP 1.0 too, which is the reference of both; the bus alone is loaded as for AMQP 0-9-1.
+// The same rows by AMQP 1.0 and by Azure Service Bus: libqpid-proton sends messages, each with its outcome, and
+// receives them. RabbitMQ has a native AMQP 1.0 too, which is the reference of both; the bus alone is loaded as for
+// AMQP 0-9-1.
 import { connect } from "amqplib";
 import { type ProtonLoad, type ProtonRun, QUEUES, runProton } from "../../e2e/clients/amqp10/proton-c/client.ts";
 import { entityFile, tokenFor } from "../../e2e/harness/servicebus/entity-file.ts";

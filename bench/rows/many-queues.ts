@@ -1,4 +1,5 @@
-// Many queues under the profile. On three servers, RabbitMQ gets quorum queues, because only those have its messages on every node.
+// Many queues under the profile. On three servers, RabbitMQ gets quorum queues, because only those have its messages on
+// every node.
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Channel, connect, type Options } from "amqplib";
@@ -129,7 +130,9 @@ export const MANY_QUORUM_QUEUES: readonly Row[] = [
   shapeRow("a broadcast to 1,000 quorum queues", 2.5, { messages: 100, window: 1, isBroadcast: true, type: "quorum" }),
 ];
 
-/** `percentile`: the row's rate is the inverse of that delivery time, so that a ratio above 1 is in our favour here too. */
+/**
+ * `percentile`: the row's rate is the inverse of that delivery time, so that a ratio above 1 is in our favour here too.
+ */
 function clusterRow(name: string, throughput: number, call: string, count: number, percentile?: "p50" | "p99"): Row {
   const must = { throughput };
   return {

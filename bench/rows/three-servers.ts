@@ -1,6 +1,6 @@
-// Production against production: three servers of each broker, every message on all of them. RabbitMQ's are quorum queues,
-// which it syncs to disk before it confirms; nats-server does so only with `sync_interval: always`.
-// The first server is the one that leads RabbitMQ's queue, its best case; `{other}` is another one, as behind a load balancer.
+// Production against production: three servers of each broker, every message on all of them. RabbitMQ's are quorum
+// queues, which it syncs to disk before it confirms; nats-server does so only with `sync_interval: always`. The first
+// server is the one that leads RabbitMQ's queue, its best case; `{other}` is another one, as behind a load balancer.
 import { type Bounds, messageRow, type Row } from "../row.ts";
 
 const QUORUM = "-y quorum -d -s 1024 -n {n}";

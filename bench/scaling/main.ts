@@ -1,4 +1,5 @@
-// Measures whether cost follows a queue's own work: CPU time of gateway and nats-server at N and 10 N. See bench/README.md.
+// Measures whether cost follows a queue's own work: CPU time of gateway and nats-server at N and 10 N. See
+// bench/README.md.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { jetstreamManager } from "@nats-io/jetstream";

@@ -1,4 +1,5 @@
-// An operation costs the same beside ten times the queues, bindings and backlog. Costs are NATS messages and the bytes that NATS reads.
+// An operation costs the same beside ten times the queues, bindings and backlog. Costs are NATS messages and the bytes
+// that NATS reads.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect } from "@nats-io/transport-node";

@@ -1,4 +1,5 @@
-// Recovery and routine work at the size of a real installation: node bench/scaling/size.ts [WORD]. Needs Linux and NATS_SERVER_BIN.
+// Recovery and routine work at the size of a real installation: node bench/scaling/size.ts [WORD]. Needs Linux and
+// NATS_SERVER_BIN.
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";

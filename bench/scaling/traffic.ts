@@ -25,7 +25,10 @@ export async function publish(channel: ConfirmChannel, count: number, keyOf: (in
   await channel.waitForConfirms();
 }
 
-/** Receives `count` messages and closes the channel. `requeue` takes them without a prefetch limit and acknowledges none. */
+/**
+ * Receives `count` messages and closes the channel. `requeue` takes them without a prefetch limit and acknowledges
+ * none.
+ */
 export async function consume(url: string, queue: string, count: number, outcome: "ack" | "requeue"): Promise<void> {
   const channel = await openChannel(url);
   if (outcome === "ack") await channel.prefetch(1_000);
@@ -43,7 +46,9 @@ export async function consume(url: string, queue: string, count: number, outcome
   await channel.close();
 }
 
-/** Leaves two requeued messages in the queue `errors`, with `unrelated` consumed messages of another queue between them. */
+/**
+ * Leaves two requeued messages in the queue `errors`, with `unrelated` consumed messages of another queue between them.
+ */
 export async function peekIntoQuietQueue(url: string, unrelated: number): Promise<void> {
   const channel = await openChannel(url);
   await declareBound(channel, "errors", "error");

@@ -1,4 +1,5 @@
-// Calls between NATS applications and unchanged AMQP clients. The first gateway runs the shovels, and the clients use the second.
+// Calls between NATS applications and unchanged AMQP clients. The first gateway runs the shovels, and the clients use
+// the second.
 import { once } from "node:events";
 import { connect as connectSocket } from "node:net";
 import { jetstreamManager } from "@nats-io/jetstream";

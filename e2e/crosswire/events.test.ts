@@ -1,4 +1,5 @@
-// One-way events between AMQP and existing NATS subjects. The first gateway runs the shovels, and the clients use the second.
+// One-way events between AMQP and existing NATS subjects. The first gateway runs the shovels, and the clients use the
+// second.
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import type { ConsumeMessage } from "amqplib";

@@ -1,6 +1,6 @@
-// Two programs on one NATS server, of which one knows AMQP and the other only NATS (HIP §2.2): the native reader gets the body a
-// publisher sent, on the subject its exchange and key say; the native publisher reaches the queue; and what other
-// adaptors put on NATS never comes near an AMQP queue.
+// Two programs on one NATS server, of which one knows AMQP and the other only NATS (HIP §2.2): the native reader gets
+// the body a publisher sent, on the subject its exchange and key say; the native publisher reaches the queue; and what
+// other adaptors put on NATS never comes near an AMQP queue.
 import { decodeProperties, encodeProperties, toPlain } from "@amqp/codec";
 import { Message } from "@amqp/codec10";
 import { headers, type Msg } from "@nats-io/transport-node";

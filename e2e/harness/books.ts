@@ -1,4 +1,5 @@
-// Checks the broker's books (packages/util/src/books.ts): no assertion has failed, and a stopped gateway has returned every count.
+// Checks the broker's books (packages/util/src/books.ts): no assertion has failed, and a stopped gateway has returned
+// every count.
 import { ASSERTION_FAILED, CLIENT_COUNTS, openCounts, resetCounts, takeFailedAssertions } from "@amqp/util";
 import { until } from "./patience.ts";
 
@@ -24,7 +25,10 @@ export function checkAssertions(): void {
   if (failures.length > 0) throw new Error(failures.join("\n"));
 }
 
-/** Resolves to the counts that departed clients have left in the running gateways of this process. A stop could hide these. */
+/**
+ * Resolves to the counts that departed clients have left in the running gateways of this process. A stop could hide
+ * these.
+ */
 export async function leftByClients(timeoutMs: number = BALANCE_TIMEOUT_MS): Promise<string | undefined> {
   if (!hasBooted) return undefined;
   // The totals do not say which client holds a count, so nothing is known while one is connected or a shovel runs.

@@ -1,7 +1,7 @@
-// A gateway inside the test's own process, as programs may embed it: it costs a fraction of a process of its own, and its
-// stack traces stand in the test's. Clients reach it through its port all the same. A gateway has to be a process, as
-// gateway.ts starts it, where signals, crashes, workers, memory or the speed of its answers are tested, and where a client
-// blocks this process (execFileSync).
+// A gateway inside the test's own process, as programs may embed it: it costs a fraction of a process of its own, and
+// its stack traces stand in the test's. Clients reach it through its port all the same. A gateway has to be a process,
+// as gateway.ts starts it, where signals, crashes, workers, memory or the speed of its answers are tested, and where a
+// client blocks this process (execFileSync).
 
 import { homedir, platform } from "node:os";
 import { BootError, boot, createLog, parseConfig } from "@amqp/gateway";
@@ -13,7 +13,10 @@ import { disownOrphan, ownOrphan, ownStop, removeFolder, temporaryFolder } from 
 export type BootedGateway = Omit<Gateway, "pid" | "exited" | "kill" | "crash">;
 export type BootOptions = Pick<GatewayOptions, "env" | "args" | "dataDir">;
 
-/** Boots a gateway, which is stopped after the test file at the latest. Rejects with a BootError where it refuses to start. */
+/**
+ * Boots a gateway, which is stopped after the test file at the latest. Rejects with a BootError where it refuses to
+ * start.
+ */
 export async function bootGateway(options: BootOptions = {}): Promise<BootedGateway> {
   const dataDir = options.dataDir ?? temporaryFolder("amqp-gateway");
   const ports = ["--port", "0", "--nats-port", "0", "--ops-port", "none"];

@@ -1,5 +1,5 @@
-// NATS that docs/operators/nats-accounts.md documents for the mode `nats`, word by word, on a real nats-server, and what a gateway
-// is told of it.
+// NATS that docs/operators/nats-accounts.md documents for the mode `nats`, word by word, on a real nats-server, and
+// what a gateway is told of it.
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type ConnectionOptions, connect, type NatsConnection } from "@nats-io/transport-node";

@@ -92,7 +92,10 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     POST servicebus/*/repair`),
 };
 
-/** The routes that tell of other users' messages and connections, with the details that they may show. route-fields.test.ts tries each. */
+/**
+ * The routes that tell of other users' messages and connections, with the details that they may show.
+ * route-fields.test.ts tries each.
+ */
 export const DIAGNOSTIC_ROUTES: Readonly<Record<string, readonly ("routing key" | "message id" | "client name")[]>> = {
   "GET status": ["routing key", "client name"],
   "GET hints": ["routing key", "client name"],

@@ -1,7 +1,10 @@
 // Typed fakes. The compiler checks the members that a test gives, and a proxy reports the reads of all others.
 // Mistakes are recorded, not thrown, so that the product cannot catch them: each-file.ts fails the test afterwards.
 
-/** Any subset of `T`, at every depth and in the results of its functions. `undefined` declares an optional member absent. */
+/**
+ * Any subset of `T`, at every depth and in the results of its functions. `undefined` declares an optional member
+ * absent.
+ */
 export type Parts<T> = unknown extends T
   ? T
   : T extends string | number | bigint | boolean | symbol | null | undefined | Uint8Array | Date
@@ -28,12 +31,18 @@ const PROBERS = /node_modules.(@vitest|vitest|chai)\b|node:internal.util|at (isR
 const guards = new WeakMap<object, object>();
 const mistakes = new Map<string, Error>();
 
-/** Returns a `T` that has only these parts. Later changes of `parts` show through, and instances of classes stay as they are. */
+/**
+ * Returns a `T` that has only these parts. Later changes of `parts` show through, and instances of classes stay as they
+ * are.
+ */
 export function fake<T>(parts: NoInfer<Parts<T>>): T {
   return guard(parts, "fake") as T;
 }
 
-/** Exempts a value from the check of reads: a dictionary, a result of the product, or bulk data that a proxy would slow down. */
+/**
+ * Exempts a value from the check of reads: a dictionary, a result of the product, or bulk data that a proxy would slow
+ * down.
+ */
 export function real<T extends object>(value: T): T {
   guards.set(value, value);
   return value;

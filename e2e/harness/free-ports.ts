@@ -1,5 +1,6 @@
-// Ports for servers that are killed and started again on the same ones. Meanwhile nobody else must take them: so they are none of
-// those that the system gives to clients, and to servers that ask for any port (from 32768 on Linux, from 49152 elsewhere).
+// Ports for servers that are killed and started again on the same ones. Meanwhile nobody else must take them: so they
+// are none of those that the system gives to clients, and to servers that ask for any port (from 32768 on Linux, from
+// 49152 elsewhere).
 import { createSocket, type Socket } from "node:dgram";
 import { createServer } from "node:net";
 

@@ -1,5 +1,5 @@
-// `.ci/run` has one hour on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them, as
-// `npm run test:all` and the nightly job do.
+// `.ci/run` has one hour on two cores, so it runs a sample of the most expensive tests. AMQP_FULL=1 runs all of them,
+// as `npm run test:all` and the nightly job do.
 import { spawnSync } from "node:child_process";
 
 export const isFullRun: boolean = process.env.AMQP_FULL === "1";
@@ -11,14 +11,17 @@ if (!/^\d{1,15}$/.test(process.env.AMQP_SAMPLE)) throw new Error("AMQP_SAMPLE mu
 /** Selects this run's sample. It comes from the commit, so that all variants run over time. */
 export const SAMPLE: number = Number(process.env.AMQP_SAMPLE);
 
-/** The variants of an expensive test: all in a full run, and otherwise `count` consecutive ones from a start that `SAMPLE` selects. */
+/**
+ * The variants of an expensive test: all in a full run, and otherwise `count` consecutive ones from a start that
+ * `SAMPLE` selects.
+ */
 export function sample<T>(variants: readonly T[], count: number): readonly T[] {
   return isFullRun ? variants : variants.filter((_, index) => (index + SAMPLE) % variants.length < count);
 }
 
 /**
- * Lets tests take turns. Each call of the returned function stands for one test, which is due in one of `period` consecutive samples,
- * and in a full run. No other test may depend on such a test.
+ * Lets tests take turns. Each call of the returned function stands for one test, which is due in one of `period`
+ * consecutive samples, and in a full run. No other test may depend on such a test.
  */
 export function takeTurns(period: number): () => boolean {
   let turn = SAMPLE;
@@ -35,8 +38,8 @@ export function takePackagingTurns(period: number): () => boolean {
 }
 
 /**
- * Lists the uncommitted files, and those that have changed since the branch left AMQP_BASE, which is `main` by default. A branch
- * without commits of its own counts its last commit. The list is empty outside a git checkout.
+ * Lists the uncommitted files, and those that have changed since the branch left AMQP_BASE, which is `main` by default.
+ * A branch without commits of its own counts its last commit. The list is empty outside a git checkout.
  */
 export function changedFiles(): string[] {
   const { AMQP_BASE: named } = process.env;

@@ -14,7 +14,9 @@ const ENTRY = process.env.NODE_V8_COVERAGE === undefined ? "bin/amqp-gateway.js"
 /** The program. */
 export const BIN = fileURLToPath(new URL(`../../apps/gateway/${ENTRY}`, import.meta.url));
 const { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS } = process.env;
-/** An environment without settings for the gateway. It keeps what makes Node.js start faster (scripts/fast-start.mjs). */
+/**
+ * An environment without settings for the gateway. It keeps what makes Node.js start faster (scripts/fast-start.mjs).
+ */
 export const BARE_ENV: Readonly<NodeJS.ProcessEnv> = { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS };
 const SERVING = "serving AMQP";
 const EMBEDDED = "embedded nats-server runs";
@@ -123,7 +125,10 @@ export async function startGateway(options: GatewayOptions = {}): Promise<Gatewa
   };
 }
 
-/** Starts a gateway that is expected to refuse; throws where it serves after all. `stopAt`: it gets SIGTERM when it logs that. */
+/**
+ * Starts a gateway that is expected to refuse; throws where it serves after all. `stopAt`: it gets SIGTERM when it logs
+ * that.
+ */
 export async function failToStart(options: GatewayOptions & { readonly stopAt?: string } = {}): Promise<FailedBoot> {
   const dataDir = options.dataDir ?? temporaryFolder("amqp-gateway");
   const { child, lines, exited, serving } = launch(options, dataDir);

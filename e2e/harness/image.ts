@@ -1,5 +1,5 @@
-// Builds the Dockerfile with buildah, which needs no registry of images. The base images are stand-ins made of this machine's
-// Node.js, npm, nats-server and a few shell tools.
+// Builds the Dockerfile with buildah, which needs no registry of images. The base images are stand-ins made of this
+// machine's Node.js, npm, nats-server and a few shell tools.
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -84,7 +84,10 @@ export async function buildImage(podman: Podman): Promise<void> {
   );
 }
 
-/** Builds the Dockerfile's stage `rabbitmq` on {@link IMAGE}, which `--target` would build a second time. Returns its name. */
+/**
+ * Builds the Dockerfile's stage `rabbitmq` on {@link IMAGE}, which `--target` would build a second time. Returns its
+ * name.
+ */
 export async function buildRabbitMqTag(podman: Podman): Promise<string> {
   const [, stage] = /^FROM gateway AS rabbitmq$(.*?)^FROM/ms.exec(readFileSync(DOCKERFILE, "utf8")) ?? [];
   const [context, tag] = [temporaryFolder("context"), `${IMAGE}:rabbitmq`];

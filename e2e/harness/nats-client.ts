@@ -1,4 +1,5 @@
-// The gateway's NATS server seen by a program that knows NATS and nothing of AMQP: its stream, its bucket, its consumers.
+// The gateway's NATS server seen by a program that knows NATS and nothing of AMQP: its stream, its bucket, its
+// consumers.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type ConsumerConfig,
@@ -75,7 +76,10 @@ export async function openNats(
   };
 }
 
-/** nats.js discards its unsent data each time it dials, so a request between a server's restart and the reconnect would time out. */
+/**
+ * nats.js discards its unsent data each time it dials, so a request between a server's restart and the reconnect would
+ * time out.
+ */
 function holdRequestsWhileDisconnected(nats: NatsConnection): void {
   let isConnected = true;
   void (async () => {

@@ -1,6 +1,6 @@
-// Three real nats-servers in one cluster on loopback: routes, JetStream, a store for each; any of them can be killed and
-// started again on its ports and store. The tests of this folder kill leaders, so it also finds them and waits until
-// the cluster is whole.
+// Three real nats-servers in one cluster on loopback: routes, JetStream, a store for each; any of them can be killed
+// and started again on its ports and store. The tests of this folder kill leaders, so it also finds them and waits
+// until the cluster is whole.
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

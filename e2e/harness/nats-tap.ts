@@ -1,4 +1,5 @@
-// A proxy between a gateway and nats-server that delays or redirects selected publishes, so that a test can force a race.
+// A proxy between a gateway and nats-server that delays or redirects selected publishes, so that a test can force a
+// race.
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 

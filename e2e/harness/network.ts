@@ -2,8 +2,8 @@
 import { type Direction, startProxy, type TcpProxy } from "./proxy.ts";
 
 /**
- * `routes`: traffic to and from the peers is dropped. `reset`: the routes are closed too. `black-hole`: clients cannot reach the server
- * either. `one-way`: the server still hears its peers, but they do not hear it.
+ * `routes`: traffic to and from the peers is dropped. `reset`: the routes are closed too. `black-hole`: clients cannot
+ * reach the server either. `one-way`: the server still hears its peers, but they do not hear it.
  */
 export const PARTITIONS = ["routes", "reset", "black-hole", "one-way"] as const;
 export type Partition = (typeof PARTITIONS)[number];

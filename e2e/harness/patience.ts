@@ -1,6 +1,6 @@
-// How long a test waits for what must come: the one ceiling of the whole suite, for every wait of every package's tests.
-// It decides nothing on a machine that works, so it is far above what the slowest one needs; a test that is about time
-// says so itself, and measures. vitest.config.ts gives `expect.poll` and the tests theirs from here.
+// How long a test waits for what must come: the one ceiling of the whole suite, for every wait of every package's
+// tests. It decides nothing on a machine that works, so it is far above what the slowest one needs; a test that is
+// about time says so itself, and measures. vitest.config.ts gives `expect.poll` and the tests theirs from here.
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** Milliseconds that one wait may take. */

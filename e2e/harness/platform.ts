@@ -17,7 +17,9 @@ export function beginTest({ skip }: { readonly skip: (reason: string) => void })
   skipTest = skip;
 }
 
-/** Ends the running test as skipped if this system lacks the feature. Helpers and `beforeEach` hooks may call it too. */
+/**
+ * Ends the running test as skipped if this system lacks the feature. Helpers and `beforeEach` hooks may call it too.
+ */
 export function needs(feature: keyof typeof PLATFORMS): void {
   if (!PLATFORMS[feature].some((each) => each === process.platform)) skipTest?.(`${process.platform} lacks ${feature}`);
 }

@@ -1,5 +1,6 @@
-// Runs real containers with podman, which also serves Docker's API. Podman, its bridge and its mounts stay in namespaces of their
-// own, which end with one process. That process also relays ports, so that the test's clients arrive as those of a published port do.
+// Runs real containers with podman, which also serves Docker's API. Podman, its bridge and its mounts stay in
+// namespaces of their own, which end with one process. That process also relays ports, so that the test's clients
+// arrive as those of a published port do.
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, writeFileSync } from "node:fs";
@@ -117,7 +118,9 @@ export class Podman {
     };
   }
 
-  /** Runs a program beside podman, where it finds Docker's API and the published ports. Resolves to its standard output. */
+  /**
+   * Runs a program beside podman, where it finds Docker's API and the published ports. Resolves to its standard output.
+   */
   async command(words: readonly string[], options: CommandOptions = {}): Promise<string> {
     return (await this.#execute(words, options)).stdout.trim();
   }

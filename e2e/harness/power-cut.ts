@@ -1,5 +1,6 @@
-// A disk whose power can be cut: ext4 in an image file on a loop device. The image holds only the blocks that the file system
-// has written to its device, so a copy of it lacks all data that was still in the page cache. Needs Linux and root.
+// A disk whose power can be cut: ext4 in an image file on a loop device. The image holds only the blocks that the file
+// system has written to its device, so a copy of it lacks all data that was still in the page cache. Needs Linux and
+// root.
 import { execFile, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +19,9 @@ export interface Disk {
   readonly path: string;
   /** Writes all cached data to the disk, as the kernel does after about 30 s. */
   sync(): Promise<void>;
-  /** Commits the journal, as ext4 does every 5 s: new and deleted files become durable, but unsynced contents do not. */
+  /**
+   * Commits the journal, as ext4 does every 5 s: new and deleted files become durable, but unsynced contents do not.
+   */
   commitJournal(): Promise<void>;
   /** Discards all cached data and mounts the disk again. First kill the processes that use it, with SIGKILL. */
   cutPower(): Promise<void>;
@@ -37,11 +40,15 @@ export async function whyNoDisk(): Promise<string | undefined> {
   }
 }
 
-/** `noauto_da_alloc` turns off ext4's own protection of a file that is renamed over another, which other file systems lack. */
+/**
+ * `noauto_da_alloc` turns off ext4's own protection of a file that is renamed over another, which other file systems
+ * lack.
+ */
 export async function mountDisk(options: readonly "noauto_da_alloc"[] = []): Promise<Disk> {
   const folder = mkdtempSync(join(tmpdir(), "disk-"));
   const [image, copy, mountPoint] = [join(folder, "image"), join(folder, "copy"), join(folder, "mount")];
-  // The shell unmounts when its input closes, even if this process is killed. `mount -o loop` frees the device on unmount.
+  // The shell unmounts when its input closes, even if this process is killed. `mount -o loop` frees the device on
+  // unmount.
   const unmounter = spawn("sh", ["-c", 'read -r _; umount --lazy "$1"; rm -rf "$2"', "sh", mountPoint, folder], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
@@ -51,7 +58,8 @@ export async function mountDisk(options: readonly "noauto_da_alloc"[] = []): Pro
     await exited(unmounter);
   };
   ownStop(release);
-  // The copy reads the image through the host's cache, so flushing to the host's disk would only make tests depend on its speed.
+  // The copy reads the image through the host's cache, so flushing to the host's disk would only make tests depend on
+  // its speed.
   const mount = (): Promise<unknown> =>
     run("mount", ["-t", "ext4", "-o", ["loop,noinit_itable,nobarrier", ...options].join(","), image, mountPoint]);
   const sync = async (): Promise<void> => void (await run("sync", ["--file-system", mountPoint]));

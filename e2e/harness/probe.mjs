@@ -11,7 +11,10 @@ process.on("SIGUSR2", () => {
   process.stdout.write(`${JSON.stringify({ msg: "live heap", heapUsed, external, rss })}\n`);
 });
 
-/** Blocks the event loop for longer than a lease, between receiving the next delivery of "stall" and writing it to the client. */
+/**
+ * Blocks the event loop for longer than a lease, between receiving the next delivery of "stall" and writing it to the
+ * client.
+ */
 process.on("SIGURG", () => {
   const { push } = Socket.prototype;
   Socket.prototype.push = function (chunk) {

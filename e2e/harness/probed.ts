@@ -15,7 +15,10 @@ export async function signal(gateway: Gateway, name: NodeJS.Signals, answer: str
   return await until(() => gateway.lines.slice(seen).find(({ msg }) => msg === answer) ?? false);
 }
 
-/** Heap and buffers after a full collection. The resident set also has garbage, of which V8 keeps up to 300 MiB under load. */
+/**
+ * Heap and buffers after a full collection. The resident set also has garbage, of which V8 keeps up to 300 MiB under
+ * load.
+ */
 export async function retainedBytes(gateway: Gateway): Promise<number> {
   const { heapUsed, external } = await signal(gateway, "SIGUSR2", "live heap");
   return Number(heapUsed) + Number(external);

@@ -13,8 +13,8 @@ export interface TcpProxy {
   /** Resets every open connection; new ones are accepted as before. */
   cut(): void;
   /**
-   * Stops forwarding in these directions, as a network that drops packets. An empty list ends that, and connections that are still
-   * open receive the delayed data.
+   * Stops forwarding in these directions, as a network that drops packets. An empty list ends that, and connections
+   * that are still open receive the delayed data.
    */
   stall(directions: readonly Direction[]): void;
   close(): Promise<void>;
@@ -47,7 +47,8 @@ export async function startProxy(host: string, port: number | (() => number), he
   await once(server, "listening");
   const cut = (): void => {
     for (const socket of sockets.keys()) {
-      // A reset during a shutdown fails with EINVAL. Node.js then never closes the handle, and spins at exit waiting for it.
+      // A reset during a shutdown fails with EINVAL. Node.js then never closes the handle, and spins at exit waiting
+      // for it.
       if (socket.writableEnded && !socket.writableFinished) socket.destroy();
       else socket.resetAndDestroy();
     }

@@ -6,7 +6,10 @@ export const REFERENCE_URL: string | undefined = process.env.AMQP_REFERENCE_URL 
 /** The target is RabbitMQ, not our gateway. */
 export const isReference: boolean = REFERENCE_URL !== undefined;
 
-/** The gateways of this test file have the RabbitMQ profile: vitest.config.ts runs most of e2e/spec a second time with it. */
+/**
+ * The gateways of this test file have the RabbitMQ profile: vitest.config.ts runs most of e2e/spec a second time with
+ * it.
+ */
 export function hasProfile(): boolean {
   return process.env.AMQP_PROFILE === "rabbitmq";
 }

@@ -36,7 +36,10 @@ export function missing(library: string, command: readonly [string, ...string[]]
   return reason;
 }
 
-/** Runs a script of e2e/clients with `more` in its environment. A line `{"cut": true}` resets the connections of the proxy whose port it was given. */
+/**
+ * Runs a script of e2e/clients with `more` in its environment. A line `{"cut": true}` resets the connections of the
+ * proxy whose port it was given.
+ */
 export async function runScript(
   program: string,
   file: string,

@@ -1,5 +1,5 @@
-// The gateway that the tests of clients share: vitest starts it before the first file that may ask for it, and stops it after
-// the last. target.ts says where it is.
+// The gateway that the tests of clients share: vitest starts it before the first file that may ask for it, and stops it
+// after the last. target.ts says where it is.
 
 import type { TestProject } from "vitest/node";
 import { checkAssertions } from "./books.ts";

@@ -1,5 +1,5 @@
-// Damages the store of a stopped nats-server as power cuts and restored backups do: files are truncated, zeroed or older.
-// This works without privileges. For a power cut on a real file system, see power-cut.ts.
+// Damages the store of a stopped nats-server as power cuts and restored backups do: files are truncated, zeroed or
+// older. This works without privileges. For a power cut on a real file system, see power-cut.ts.
 //
 //   <store>/jetstream/<account>/streams/<stream>/msgs/<number>.blk     messages
 //                                               /msgs/index.db         the stream's state
@@ -9,7 +9,10 @@ import { join } from "node:path";
 import { temporaryFolder } from "./owned.ts";
 
 export const DAMAGES = ["truncated", "zeroed", "older"] as const;
-/** `stream`: the messages of every stream except buckets. `consumers`: the state of their consumers. `bucket`: key-value records. */
+/**
+ * `stream`: the messages of every stream except buckets. `consumers`: the state of their consumers. `bucket`: key-value
+ * records.
+ */
 export const STORE_PARTS = ["stream", "consumers", "bucket"] as const;
 
 export type Damage = (typeof DAMAGES)[number];
@@ -26,7 +29,9 @@ export interface StorageFault {
   readonly snapshot?: string;
 }
 
-/** Copies a store (or a gateway's data directory) to a temporary folder. The server must be stopped, suspended or idle. */
+/**
+ * Copies a store (or a gateway's data directory) to a temporary folder. The server must be stopped, suspended or idle.
+ */
 export function snapshotStore(storeDir: string): string {
   const snapshot = temporaryFolder("store-snapshot");
   cpSync(join(storeDir, "jetstream"), join(snapshot, "jetstream"), { recursive: true });
@@ -34,7 +39,8 @@ export function snapshotStore(storeDir: string): string {
 }
 
 /**
- * Applies the fault in every account. In a stream or bucket, `truncated` and `zeroed` affect the last block and the index.
+ * Applies the fault in every account. In a stream or bucket, `truncated` and `zeroed` affect the last block and the
+ * index.
  *
  * @returns the damaged paths, relative to the store
  * @throws if no file matches, because a test would then pass without a fault

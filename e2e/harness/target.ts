@@ -1,6 +1,6 @@
 // The broker under test: the gateway that all test files share, or the reference that AMQP_REFERENCE_URL names.
-// Every file of e2e/spec asks here; the same test then states what either must do. A test leaves nothing behind, and looks
-// at nothing but its own queues and exchanges.
+// Every file of e2e/spec asks here; the same test then states what either must do. A test leaves nothing behind, and
+// looks at nothing but its own queues and exchanges.
 import { afterAll, beforeAll, inject } from "vitest";
 import { type BootedGateway, bootGateway } from "./booted.ts";
 import { REFERENCE_URL } from "./reference.ts";
@@ -17,7 +17,10 @@ export interface Target {
 
 let own: BootedGateway | undefined;
 
-/** Gives this test file a gateway of its own, for settings or for a look at the whole stream. A reference stays as it is. */
+/**
+ * Gives this test file a gateway of its own, for settings or for a look at the whole stream. A reference stays as it
+ * is.
+ */
 export function ownTarget(env: Readonly<Record<string, string>> = {}): void {
   if (REFERENCE_URL !== undefined) return;
   beforeAll(async () => {

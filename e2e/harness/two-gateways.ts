@@ -1,4 +1,5 @@
-// Two gateways under the RabbitMQ profile, for all tests of a file. The second one serves the management API and does not lead.
+// Two gateways under the RabbitMQ profile, for all tests of a file. The second one serves the management API and does
+// not lead.
 import { afterAll, beforeAll } from "vitest";
 import { channelOf, login } from "./amqplib/logins.ts";
 import type { BootedGateway, BootOptions } from "./booted.ts";

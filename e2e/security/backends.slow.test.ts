@@ -1,4 +1,5 @@
-// Logins by certificate and by OAuth 2 token, from one rabbitmq.conf. A full run asks a real RabbitMQ for the same answers.
+// Logins by certificate and by OAuth 2 token, from one rabbitmq.conf. A full run asks a real RabbitMQ for the same
+// answers.
 import { generateKeyPairSync, sign } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";

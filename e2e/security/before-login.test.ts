@@ -1,4 +1,5 @@
-// On every way in, a client that has shown no right gets little time and memory, takes no user's place, and learns no names.
+// On every way in, a client that has shown no right gets little time and memory, takes no user's place, and learns no
+// names.
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";

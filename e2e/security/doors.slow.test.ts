@@ -1,5 +1,6 @@
-// Every door of the gateway: each authentication mode, with Service Bus on and off, against each port, protocol and HTTP route, from
-// this machine and from another address. A port without a row fails here, and a route in packages/admin/test/door-routes.test.ts.
+// Every door of the gateway: each authentication mode, with Service Bus on and off, against each port, protocol and
+// HTTP route, from this machine and from another address. A port without a row fails here, and a route in
+// packages/admin/test/door-routes.test.ts.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -164,8 +165,8 @@ const MODES: readonly Mode[] = [
 ];
 
 /**
- * Each login mode gets every management route. Its combinations with Service Bus take turns, and otherwise get only the routes of
- * Service Bus and of the users.
+ * Each login mode gets every management route. Its combinations with Service Bus take turns, and otherwise get only the
+ * routes of Service Bus and of the users.
  */
 const isDue = takeTurns(8);
 const ALWAYS_PROBED = /^\w+ (servicebus|users)/;

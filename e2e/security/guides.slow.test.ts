@@ -1,4 +1,5 @@
-// The kinds of set-up in RabbitMQ's guides for TLS and OAuth 2: each starts, admits its clients, and refuses the others.
+// The kinds of set-up in RabbitMQ's guides for TLS and OAuth 2: each starts, admits its clients, and refuses the
+// others.
 import { createPrivateKey, createPublicKey, createSecretKey } from "node:crypto";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// What befalls one account of the mode `nats` is no matter to the others: the gateway's login is refused, its bucket deleted.
+// What befalls one account of the mode `nats` is no matter to the others: the gateway's login is refused, its bucket
+// deleted.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";

@@ -1,5 +1,5 @@
-// Who may connect, in the mode `jwt` (and `none` beside it on the same NATS server): a real nats-server, gateways as their own
-// processes, real client libraries, and an issuer whose keys are made here.
+// Who may connect, in the mode `jwt` (and `none` beside it on the same NATS server): a real nats-server, gateways as
+// their own processes, real client libraries, and an issuer whose keys are made here.
 import { encodeTable, fromPlain, PROTOCOL_HEADER } from "@amqp/codec";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";

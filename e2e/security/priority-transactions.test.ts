@@ -1,4 +1,5 @@
-// The gateway's NATS login stores a transaction that touches a priority level. The client still needs the rights for its other parts.
+// The gateway's NATS login stores a transaction that touches a priority level. The client still needs the rights for
+// its other parts.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { openSite, type Site } from "../crosswire/routes/site.ts";
 import { drain } from "../harness/amqplib/drain.ts";

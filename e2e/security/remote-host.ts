@@ -1,10 +1,12 @@
-// Another machine, as the gateway sees it: a network namespace behind a veth pair. A relay in it passes connections on to this
-// machine's end of the pair, so that the tests' own clients arrive from an address that is not local.
+// Another machine, as the gateway sees it: a network namespace behind a veth pair. A relay in it passes connections on
+// to this machine's end of the pair, so that the tests' own clients arrive from an address that is not local.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { endProcess, own, ownStop } from "../harness/owned.ts";
 
-/** Listens on each port that it is sent. The namespace and the pair end with this process, which ends with its parent. */
+/**
+ * Listens on each port that it is sent. The namespace and the pair end with this process, which ends with its parent.
+ */
 const RELAY = `
 const { connect, createServer } = require("node:net");
 process.on("disconnect", () => process.exit());
@@ -47,7 +49,8 @@ export async function startRemoteHost(): Promise<RemoteHost> {
   const here = (command: string): unknown => execFileSync("ip", command.split(" "));
   const there = (command: string): unknown => execFileSync("nsenter", [`-t${pid}`, "-n", "ip", ...command.split(" ")]);
   here(`link add ${link} type veth peer name remote netns ${pid}`);
-  // Routes instead of addresses: when the machine's addresses change, the Chromium of another test fails its open requests.
+  // Routes instead of addresses: when the machine's addresses change, the Chromium of another test fails its open
+  // requests.
   here(`link set ${link} addrgenmode none`);
   here(`link set ${link} up`);
   here(`route add local ${target} dev ${link}`);

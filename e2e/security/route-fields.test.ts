@@ -1,4 +1,5 @@
-// No route in the table shows a routing key or a message id without the right to read, or another user's connection without the tag monitoring.
+// No route in the table shows a routing key or a message id without the right to read, or another user's connection
+// without the tag monitoring.
 import { connect } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { bootGateway } from "../harness/booted.ts";

@@ -1,5 +1,6 @@
-// Each way to start the image, against where a client comes from and what it may do. The gateway runs behind the image's entry
-// point, with the Dockerfile's AMQP_HOST. e2e/operations/deployment/image.slow.test.ts has the real container.
+// Each way to start the image, against where a client comes from and what it may do. The gateway runs behind the
+// image's entry point, with the Dockerfile's AMQP_HOST. e2e/operations/deployment/image.slow.test.ts has the real
+// container.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";

@@ -1,5 +1,5 @@
-// TLS between the gateway and its NATS server: the authority, the client certificate and a handshake that comes first, each
-// needed by a real nats-server; and what is missing is one line with its remedy.
+// TLS between the gateway and its NATS server: the authority, the client certificate and a handshake that comes first,
+// each needed by a real nats-server; and what is missing is one line with its remedy.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";

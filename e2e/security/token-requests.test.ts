@@ -1,4 +1,5 @@
-// The token requests that the gateway forwards for the page's single sign-on, as a provider with its own CA receives them.
+// The token requests that the gateway forwards for the page's single sign-on, as a provider with its own CA receives
+// them.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, type Server } from "node:https";

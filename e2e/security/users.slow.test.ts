@@ -1,4 +1,5 @@
-// Users on the embedded server as an operator sets them up: the tutorial's commands, the settings, restarts and workers.
+// Users on the embedded server as an operator sets them up: the tutorial's commands, the settings, restarts and
+// workers.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, nkeyAuthenticator } from "@nats-io/transport-node";

@@ -1,4 +1,5 @@
-// A view of a detached buffer reads as empty without an error, so only the functions that copy a socket's chunk may detach one.
+// A view of a detached buffer reads as empty without an error, so only the functions that copy a socket's chunk may
+// detach one.
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

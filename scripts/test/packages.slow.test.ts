@@ -1,4 +1,7 @@
-/** Each package as it would be published, installed alone outside the repository, with dependencies that are resolved anew. */
+/**
+ * Each package as it would be published, installed alone outside the repository, with dependencies that are resolved
+ * anew.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createRequire } from "node:module";

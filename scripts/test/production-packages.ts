@@ -1,4 +1,6 @@
-/** Finds the packages that the gateway needs at run time, by following the manifests of this checkout's installation. */
+/**
+ * Finds the packages that the gateway needs at run time, by following the manifests of this checkout's installation.
+ */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** The page: logs its user in, and shows the view that the address names. build.mjs makes one file of it and its libraries. */
+/**
+ * The page: logs its user in, and shows the view that the address names. build.mjs makes one file of it and its
+ * libraries.
+ */
 
 import { type JSX, render } from "preact";
 import { useState } from "preact/hooks";

@@ -1,8 +1,8 @@
 /**
  * Names and configuration forms from earlier releases, translated to the current ones.
  *
- * Deprecated keys are not enumerable. A copy such as `{ ...config }` has one only if the caller set it, so a deprecated key
- * can take precedence.
+ * Deprecated keys are not enumerable. A copy such as `{ ...config }` has one only if the caller set it, so a deprecated
+ * key can take precedence.
  */
 
 import { type NamedFile, toFile } from "@amqp/admin/util";

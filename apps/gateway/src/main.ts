@@ -1,6 +1,6 @@
 /**
- * The program `amqp-gateway`: reads the command line and runs the command that it names. An error in either is one line on
- * standard error, and exit code 1. Started by bin/amqp-gateway.js.
+ * The program `amqp-gateway`: reads the command line and runs the command that it names. An error in either is one line
+ * on standard error, and exit code 1. Started by bin/amqp-gateway.js.
  */
 import process from "node:process";
 import { isUnanswered, limitIn } from "@amqp/jetstream/internal";

@@ -37,7 +37,10 @@ export interface TestUser {
   readonly password: string;
   /** RabbitMQ's tags, such as `administrator`. The management API needs one. */
   readonly tags?: readonly string[];
-  /** Regular expressions for the names that the user may use, by virtual host. By default the user has every right in `/`. */
+  /**
+   * Regular expressions for the names that the user may use, by virtual host. By default the user has every right in
+   * `/`.
+   */
   readonly permissions?: Readonly<Record<string, { configure?: string; write?: string; read?: string }>>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A throwaway broker for an application's tests. It runs in a process of its own (test-broker-process.ts), which a test's fake
- * clock does not reach. For the same reason, this file uses no timer.
+ * A throwaway broker for an application's tests. It runs in a process of its own (test-broker-process.ts), which a
+ * test's fake clock does not reach. For the same reason, this file uses no timer.
  */
 import { fork } from "node:child_process";
 import { request } from "node:http";
@@ -13,7 +13,8 @@ import type { TestBrokerOptions } from "./test-broker-options.ts";
 /** A running throwaway broker. `await using` stops it. */
 export interface TestBroker extends TestAddresses, AsyncDisposable {
   /**
-   * Closes all connections, deletes all data, and creates the definitions, users and entities of the options again. The addresses stay the same.
+   * Closes all connections, deletes all data, and creates the definitions, users and entities of the options again. The
+   * addresses stay the same.
    * @throws BootError
    */
   reset(): Promise<void>;
@@ -30,8 +31,8 @@ export interface TestBroker extends TestAddresses, AsyncDisposable {
 export type StartResult = TestAddresses | string;
 
 /**
- * Starts an empty broker with every protocol and the management API, on free ports. It ignores the settings in the environment, so
- * that `NATS_URL` cannot point a test at real data.
+ * Starts an empty broker with every protocol and the management API, on free ports. It ignores the settings in the
+ * environment, so that `NATS_URL` cannot point a test at real data.
  * @throws BootError
  */
 export async function startTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {

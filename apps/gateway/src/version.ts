@@ -1,6 +1,6 @@
 /**
- * The gateway's version, read from its package.json, and the package's folder. `--version` prints the version, and clients
- * receive it in connection.start.
+ * The gateway's version, read from its package.json, and the package's folder. `--version` prints the version, and
+ * clients receive it in connection.start.
  */
 import { readFileSync } from "node:fs";
 

@@ -1,4 +1,5 @@
-// A failed assertion ends only its connection or queue owner. These tests damage the state of a gateway in their own process.
+// A failed assertion ends only its connection or queue owner. These tests damage the state of a gateway in their own
+// process.
 
 import { drain } from "@amqp/harness/amqplib/drain.ts";
 import { closeBooks, leftByClients } from "@amqp/harness/books.ts";

@@ -1,4 +1,7 @@
-/** Backups of running gateways, with messages that are moved, and records that change, just before the backup reads them. */
+/**
+ * Backups of running gateways, with messages that are moved, and records that change, just before the backup reads
+ * them.
+ */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/operations/cli tests the commands. */
+/**
+ * Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/operations/cli tests
+ * the commands.
+ */
 import { join } from "node:path";
 import { SnapshotApi } from "@amqp/admin";
 import { backUp, checkTarget, type Job, restore, verifyArchive } from "@amqp/admin/commands";

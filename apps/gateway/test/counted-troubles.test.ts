@@ -1,4 +1,5 @@
-// The troubles that rest on counters, whose tests reach inside the gateway. The others are in e2e/operations/monitoring/remedies.slow.test.ts.
+// The troubles that rest on counters, whose tests reach inside the gateway. The others are in
+// e2e/operations/monitoring/remedies.slow.test.ts.
 
 import { channelOf, login, publish } from "@amqp/harness/amqplib/logins.ts";
 import { bootGateway } from "@amqp/harness/booted.ts";

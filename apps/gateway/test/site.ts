@@ -1,6 +1,6 @@
 /**
- * A folder for each test of a file, and what runs in it: gateways as processes of their own, nats-servers, ports that are
- * taken. Nothing of it outlives its test.
+ * A folder for each test of a file, and what runs in it: gateways as processes of their own, nats-servers, ports that
+ * are taken. Nothing of it outlives its test.
  */
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * Workers as real processes: one port, one NATS server, one line that says it serves; one that dies is replaced, a stop drains
- * all of them. What the gateways agree on is tested in e2e/faults/gateways.
+ * Workers as real processes: one port, one NATS server, one line that says it serves; one that dies is replaced, a stop
+ * drains all of them. What the gateways agree on is tested in e2e/faults/gateways.
  */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

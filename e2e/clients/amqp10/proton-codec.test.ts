@@ -1,5 +1,5 @@
-// @amqp/codec10 against qpid-proton's codec, both ways: any value, and whole connections between two proton engines whose
-// every frame is decoded and encoded anew on its way.
+// @amqp/codec10 against qpid-proton's codec, both ways: any value, and whole connections between two proton engines
+// whose every frame is decoded and encoded anew on its way.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -63,8 +63,8 @@ function tree(value: Value): Tree {
 }
 
 /**
- * proton takes lists, maps, arrays and described values for a value, but not for a descriptor. A described value that is the
- * value of another one swallows what follows it in a list.
+ * proton takes lists, maps, arrays and described values for a value, but not for a descriptor. A described value that
+ * is the value of another one swallows what follows it in a list.
  */
 function readableByProton([type, content]: Tree): boolean {
   if (typeof content === "string") return true;

@@ -1,5 +1,5 @@
-// Frameworks of other languages, unchanged, as Debian packages them, on a gateway with AMQP_NAMES=escaped: each script is what
-// one of their users would write.
+// Frameworks of other languages, unchanged, as Debian packages them, on a gateway with AMQP_NAMES=escaped: each script
+// is what one of their users would write.
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { missing, runScript } from "../../harness/script.ts";

@@ -9,7 +9,9 @@ import { missing } from "../../harness/script.ts";
 const PACKAGES: string = fileURLToPath(new URL(".packages", import.meta.url));
 export const GO: string = join(PACKAGES, "toolchain/bin/go");
 
-/** All builds have the same flags, so that they share Go's cache. These take a third less CPU time than the defaults. */
+/**
+ * All builds have the same flags, so that they share Go's cache. These take a third less CPU time than the defaults.
+ */
 export const GO_ENV: Readonly<Record<string, string>> = {
   GOTOOLCHAIN: "local",
   CGO_ENABLED: "0",

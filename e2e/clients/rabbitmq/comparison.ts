@@ -1,4 +1,5 @@
-// Runs a program on RabbitMQ and on our gateways in turn, each time in a new virtual host, and shrinks one that finds a difference.
+// Runs a program on RabbitMQ and on our gateways in turn, each time in a new virtual host, and shrinks one that finds a
+// difference.
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { connect } from "amqplib";

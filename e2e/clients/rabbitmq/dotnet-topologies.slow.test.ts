@@ -1,5 +1,5 @@
-// The default topologies of MassTransit 8, NServiceBus.RabbitMQ and Rebus, with the names and arguments of their sources.
-// One gateway declares and consumes, the other publishes.
+// The default topologies of MassTransit 8, NServiceBus.RabbitMQ and Rebus, with the names and arguments of their
+// sources. One gateway declares and consumes, the other publishes.
 import type { ConfirmChannel, Options } from "amqplib";
 import { expect, it } from "vitest";
 import { publish } from "../../harness/amqplib/logins.ts";

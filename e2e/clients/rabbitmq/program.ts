@@ -1,10 +1,11 @@
 // A random program that combines RabbitMQ's features. Its seed alone decides it, so two brokers run the same one.
 //
-// Dead letters travel in the background. So that both brokers still agree on every order, only the queue RETRY sends them back to
-// the other queues. The rest go through exchanges of their own into GRAVES, whose messages are compared as a set.
+// Dead letters travel in the background. So that both brokers still agree on every order, only the queue RETRY sends
+// them back to the other queues. The rest go through exchanges of their own into GRAVES, whose messages are compared as
+// a set.
 //
-// Left out: delayed exchanges, whose plugin the reference lacks, and what changed after RabbitMQ 4.2 (the priorities of quorum
-// queues, and which of their returns count as failures). The programs also avoid the differences that
+// Left out: delayed exchanges, whose plugin the reference lacks, and what changed after RabbitMQ 4.2 (the priorities of
+// quorum queues, and which of their returns count as failures). The programs also avoid the differences that
 // docs/reference/differences.md lists.
 import type { Options } from "amqplib";
 import { type Random, randomOf } from "../../harness/random.ts";

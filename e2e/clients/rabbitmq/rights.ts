@@ -1,6 +1,7 @@
-// A random program of users, their rights, and what they try over AMQP 0-9-1, AMQP 1.0 and HTTP. A step's result is "ok", the
-// text of a refused right ("refused" over HTTP), or "failed". Left out: HTTP status codes, and whether AMQP 1.0 ends the session or only the link.
-// Passive declares are tested in e2e/security, because their rights differ between the patch releases of RabbitMQ 4.2.
+// A random program of users, their rights, and what they try over AMQP 0-9-1, AMQP 1.0 and HTTP. A step's result is
+// "ok", the text of a refused right ("refused" over HTTP), or "failed". Left out: HTTP status codes, and whether AMQP
+// 1.0 ends the session or only the link. Passive declares are tested in e2e/security, because their rights differ
+// between the patch releases of RabbitMQ 4.2.
 import type { ConfirmChannel } from "amqplib";
 import type { EventContext } from "rhea";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
@@ -75,7 +76,9 @@ export function rightsProgramOf(seed: number, length: number): readonly RightsSt
     const [configure, write, read] = [1, 2, 3].map(() => random.pick(PATTERNS));
     return request("guest", "PUT", `permissions/${vhost}/${user}`, { configure, write, read });
   };
-  /** By exchange and user. Repeated after a deletion: RabbitMQ drops them with their exchange, a documented difference. */
+  /**
+   * By exchange and user. Repeated after a deletion: RabbitMQ drops them with their exchange, a documented difference.
+   */
   const topicGrants = new Map<string, Map<string, RightsStep>>();
   const grantTopic = (user: string): RightsStep => {
     const [write, read] = [1, 2].map(() => random.pick(TOPIC_PATTERNS));

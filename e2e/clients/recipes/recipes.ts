@@ -1,4 +1,5 @@
-// Runs the recipes of docs/users/testcontainers.md as they are printed, each in an empty folder, with the libraries of install.sh.
+// Runs the recipes of docs/users/testcontainers.md as they are printed, each in an empty folder, with the libraries of
+// install.sh.
 import { execFile } from "node:child_process";
 import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -34,7 +34,8 @@ function announced({ lines }: BootedGateway): { readonly namespace: string; read
 
 it("administers, sends and receives", async () => {
   const { namespace, env } = announced(gateway);
-  // Without exactly these, the library would ask Azure's metadata address and other hosts. So nothing is inherited either.
+  // Without exactly these, the library would ask Azure's metadata address and other hosts. So nothing is inherited
+  // either.
   expect(env).toEqual({
     AZURE_TOKEN_CREDENTIALS: "ManagedIdentityCredential",
     IDENTITY_ENDPOINT: `http://localhost:${gateway.port}/msi/token`,

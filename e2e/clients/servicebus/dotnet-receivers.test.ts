@@ -1,4 +1,5 @@
-// What the receivers of Azure's SDK for .NET and of MassTransit rely on. .NET does not run here, so other clients take the same steps.
+// What the receivers of Azure's SDK for .NET and of MassTransit rely on. .NET does not run here, so other clients take
+// the same steps.
 
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";

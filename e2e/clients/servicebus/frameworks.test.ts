@@ -1,5 +1,6 @@
-// The first steps of frameworks, as their sources show them: the entities that they make at their start, and how they use them. They
-// are .NET's, which does not run here, so Microsoft's SDK for JavaScript makes the same requests, and an own client the transactions.
+// The first steps of frameworks, as their sources show them: the entities that they make at their start, and how they
+// use them. They are .NET's, which does not run here, so Microsoft's SDK for JavaScript makes the same requests, and an
+// own client the transactions.
 import { ServiceBusAdministrationClient, type ServiceBusClient } from "@azure/service-bus";
 import { beforeAll, expect, it } from "vitest";
 import { connect, connectionString, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";

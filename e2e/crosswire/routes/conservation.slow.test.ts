@@ -1,5 +1,5 @@
-// The law of conservation for outlets: every confirmed message is acknowledged by the outlet's reader, although a gateway and the
-// stream's leader are killed and the stream is trimmed meanwhile.
+// The law of conservation for outlets: every confirmed message is acknowledged by the outlet's reader, although a
+// gateway and the stream's leader are killed and the stream is trimmed meanwhile.
 import { afterAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";

@@ -1,5 +1,6 @@
-// The law of outlets: AMQP clients cannot tell whether one exists. Each drawn scenario runs on a broker with an outlet on most
-// exchanges and on one without, and the clients' observations must be equal. AMQP_PROPERTY_SEED draws other scenarios.
+// The law of outlets: AMQP clients cannot tell whether one exists. Each drawn scenario runs on a broker with an outlet
+// on most exchanges and on one without, and the clients' observations must be equal. AMQP_PROPERTY_SEED draws other
+// scenarios.
 import type { ConfirmChannel, Options } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { drain, drainMessages } from "../../harness/amqplib/drain.ts";

@@ -1,4 +1,5 @@
-// The warnings and discards that concern NATS applications. The API's gateway leads; messages pass through a second one.
+// The warnings and discards that concern NATS applications. The API's gateway leads; messages pass through a second
+// one.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { releaseAll } from "../../harness/owned.ts";

@@ -1,5 +1,5 @@
-// Every kind of route and queue, against NATS consumers and a NATS publisher. Each cell either delivers each message once and in
-// order, or the page shows the gap and the manual states it.
+// Every kind of route and queue, against NATS consumers and a NATS publisher. Each cell either delivers each message
+// once and in order, or the page shows the gap and the manual states it.
 import { readFileSync } from "node:fs";
 import type { ConfirmChannel, Options } from "amqplib";
 import rhea from "rhea";

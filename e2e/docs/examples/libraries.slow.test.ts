@@ -1,4 +1,5 @@
-// The built codecs run in a browser and under Jest with what their READMEs name, and the README's proxy rewrites a real client.
+// The built codecs run in a browser and under Jest with what their READMEs name, and the README's proxy rewrites a real
+// client.
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

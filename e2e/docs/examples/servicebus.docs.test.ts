@@ -1,4 +1,5 @@
-// The example of docs/users/servicebus.md works as pasted, with the file that stands above it; and over TLS, as with Azure itself.
+// The example of docs/users/servicebus.md works as pasted, with the file that stands above it; and over TLS, as with
+// Azure itself.
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Every command of the documents is run by a shell, block by block, and succeeds. What would serve until it is stopped only checks
- * its settings; what would run for minutes, that there is such a program.
+ * Every command of the documents is run by a shell, block by block, and succeeds. What would serve until it is stopped
+ * only checks its settings; what would run for minutes, that there is such a program.
  */
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -11,7 +11,10 @@ import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { type Block, blocks, root } from "./documents.ts";
 
-/** Run by tests of their own (e2e/docs/examples, e2e/operations/monitoring/runbook.slow.test.ts, e2e/operations/management, e2e/operations/cli, e2e/security/users.slow.test.ts), or in need of Docker or Azure. */
+/**
+ * Run by tests of their own (e2e/docs/examples, e2e/operations/monitoring/runbook.slow.test.ts,
+ * e2e/operations/management, e2e/operations/cli, e2e/security/users.slow.test.ts), or in need of Docker or Azure.
+ */
 const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||
   document === "docs/operators/backup.md" ||

@@ -1,5 +1,5 @@
-// A NATS server that goes away under our gateway and comes back: clients wait, or are told, and nothing confirmed is lost.
-// It starts a gateway and a nats-server of its own; a reference broker has no part in it.
+// A NATS server that goes away under our gateway and comes back: clients wait, or are told, and nothing confirmed is
+// lost. It starts a gateway and a nats-server of its own; a reference broker has no part in it.
 import { LEADER_KEY, Lease, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { connect as connectTo } from "amqplib";

@@ -1,4 +1,5 @@
-// A gateway is killed while AMQP 1.0 clients send to it and receive from it, and another one goes on with the same queue.
+// A gateway is killed while AMQP 1.0 clients send to it and receive from it, and another one goes on with the same
+// queue.
 import type { Connection } from "rhea";
 import { afterAll, expect, it } from "vitest";
 import { login } from "../../harness/amqplib/logins.ts";

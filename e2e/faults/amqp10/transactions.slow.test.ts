@@ -1,5 +1,5 @@
-// Messages are moved from one queue to another in transactions, while gateways and the NATS server are killed: at the end each
-// is there once, and none is left behind.
+// Messages are moved from one queue to another in transactions, while gateways and the NATS server are killed: at the
+// end each is there once, and none is left behind.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
@@ -26,7 +26,10 @@ interface Progress {
   limit: number;
 }
 
-/** Moves messages, as many as there are in one transaction, until it is told to stop; begins anew where it is interrupted. */
+/**
+ * Moves messages, as many as there are in one transaction, until it is told to stop; begins anew where it is
+ * interrupted.
+ */
 async function move(portOf: () => number, stop: AbortSignal, progress: Progress): Promise<void> {
   while (!stop.aborted) {
     let client: Transactor | undefined;

@@ -1,5 +1,5 @@
-// No client fills the gateway's memory or stalls the others: each way to be careless, with each kind of queue and entity in each
-// protocol. CI runs a sample, which AMQP_PROPERTY_SEED chooses.
+// No client fills the gateway's memory or stalls the others: each way to be careless, with each kind of queue and
+// entity in each protocol. CI runs a sample, which AMQP_PROPERTY_SEED chooses.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
 import fc from "fast-check";

@@ -1,5 +1,5 @@
-// Two accounts of three nats-servers, served by one gateway (AMQP_AUTH=nats): each has a stream and a bucket of its own, with
-// leaders of their own, which die.
+// Two accounts of three nats-servers, served by one gateway (AMQP_AUTH=nats): each has a stream and a bucket of its
+// own, with leaders of their own, which die.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";

@@ -1,4 +1,5 @@
-// Publishes to a replicated stream are sent as atomic batches. These must harm neither a slow link, other users, nor NATS applications.
+// Publishes to a replicated stream are sent as atomic batches. These must harm neither a slow link, other users, nor
+// NATS applications.
 
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// A gateway that is started while the servers have no leader waits for one, as its clients would, and serves then; and so it
-// does where one of those that are to keep its copies is not there yet (HIP §5).
+// A gateway that is started while the servers have no leader waits for one, as its clients would, and serves then; and
+// so it does where one of those that are to keep its copies is not there yet (HIP §5).
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -54,8 +54,8 @@ async function setReplicas(stream: string, replicas: number): Promise<void> {
 }
 
 /**
- * Stops all of them, and starts the others again: they have not heard of the one that is missing, and place nothing there.
- * (One that leaves while they run is given its copies for later.)
+ * Stops all of them, and starts the others again: they have not heard of the one that is missing, and place nothing
+ * there. (One that leaves while they run is given its copies for later.)
  */
 async function without(stream: string): Promise<ClusterServer> {
   const { leader } = await cluster.stream(stream);

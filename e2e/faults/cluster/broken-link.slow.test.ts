@@ -35,7 +35,10 @@ async function startOn(cluster: NatsCluster, first: readonly string[], env: obje
   return gateway;
 }
 
-/** Consumes one queue through all gateways. Returns a function that waits until each has delivered, declared and deleted, and resolves to the times of the deliveries. */
+/**
+ * Consumes one queue through all gateways. Returns a function that waits until each has delivered, declared and
+ * deleted, and resolves to the times of the deliveries.
+ */
 async function shareQueue(gateways: readonly Gateway[]): Promise<() => Promise<number[]>> {
   const channels = await Promise.all(gateways.map(async ({ port }) => channelOf(await login(port, GUEST))));
   const served = new Set<unknown>();

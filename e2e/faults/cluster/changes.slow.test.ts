@@ -1,6 +1,7 @@
-// Many clients declare, bind and delete queues while the server dies that leads the stream: every queue has what was published to
-// it once it was bound. A consumer begins where its first leader finds the end of the stream, which may be elected late, and the
-// record of a queue may be stored after another replica, or the same one anew, began to lead the topology.
+// Many clients declare, bind and delete queues while the server dies that leads the stream: every queue has what was
+// published to it once it was bound. A consumer begins where its first leader finds the end of the stream, which may be
+// elected late, and the record of a queue may be stored after another replica, or the same one anew, began to lead the
+// topology.
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ConfirmChannel } from "amqplib";
 import { afterAll, expect, it } from "vitest";

@@ -1,5 +1,6 @@
-// What a declare waits for on three nats-servers: every one that is in touch has the queue's consumer, or what is published right
-// after its answer could be in no queue when another server leads (packages/jetstream/src/api/cluster.ts). A bind need not wait.
+// What a declare waits for on three nats-servers: every one that is in touch has the queue's consumer, or what is
+// published right after its answer could be in no queue when another server leads
+// (packages/jetstream/src/api/cluster.ts). A bind need not wait.
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";

@@ -217,7 +217,9 @@ export class Load {
     });
   }
 
-  /** Owns an exclusive queue and consumes it, as a client that waits for replies; anew where it ended with its server. */
+  /**
+   * Owns an exclusive queue and consumes it, as a client that waits for replies; anew where it ended with its server.
+   */
   async #reply(): Promise<void> {
     const channel = await (await this.#connect()).createChannel();
     this.#watch(channel, "owner");

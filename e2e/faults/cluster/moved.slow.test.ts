@@ -46,7 +46,8 @@ it.for(["is stopped", "runs"])("lowering the stream's replicas loses nothing whi
       );
     });
     if (state === "runs" || server === before.name) continue;
-    // Before 2.15, nats-server moves a consumer without its unacknowledged messages. This has that effect on any version.
+    // Before 2.15, nats-server moves a consumer without its unacknowledged messages. This has that effect on any
+    // version.
     const { delivered } = await request<{ delivered: { stream_seq: number } }>(cluster, `CONSUMER.INFO.AMQP.${queue}`);
     for (let sequence = 1; sequence <= delivered.stream_seq; sequence++)
       await cluster.connection.request(`$JS.ACK.AMQP.${queue}.1.${sequence}.3.0.0`, "+ACK", { timeout: PATIENCE });

@@ -1,5 +1,5 @@
-// Each way in which a server fails, against each role that it can have. The servers advertise no addresses, as in deploy/production.
-// AMQP_PAUSES=1 prints the pauses for docs/operators/cluster.md.
+// Each way in which a server fails, against each role that it can have. The servers advertise no addresses, as in
+// deploy/production. AMQP_PAUSES=1 prints the pauses for docs/operators/cluster.md.
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
@@ -12,7 +12,9 @@ import { ownTime } from "../../harness/own-time.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { moveReader, openGateway, spreadQueues, startCluster } from "./site.ts";
 
-/** The manual's longest pause. It counts from the end of NATS's elections here, because a split vote can prolong those. */
+/**
+ * The manual's longest pause. It counts from the end of NATS's elections here, because a split vote can prolong those.
+ */
 const MAX_PAUSE_MS = 16_000;
 
 const FAILURES = {

@@ -1,5 +1,5 @@
-// A nats-server that stands still keeps its connections open, as one does whose host has lost its power or its network: nothing
-// but its silence tells a gateway to go to another one.
+// A nats-server that stands still keeps its connections open, as one does whose host has lost its power or its network:
+// nothing but its silence tells a gateway to go to another one.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";

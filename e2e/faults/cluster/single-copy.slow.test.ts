@@ -1,4 +1,5 @@
-// Transient queues on three real nats-servers: one server keeps each consumer in memory, and another takes over when it dies.
+// Transient queues on three real nats-servers: one server keeps each consumer in memory, and another takes over when it
+// dies.
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";

@@ -1,4 +1,5 @@
-// Four servers and three replicas. One member loses its two peers, but still reaches the gateway's server, which has no replica.
+// Four servers and three replicas. One member loses its two peers, but still reaches the gateway's server, which has no
+// replica.
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";

@@ -1,4 +1,5 @@
-// Clients of all three protocols that publish numbered messages at a steady rate, and record all that an application would notice.
+// Clients of all three protocols that publish numbered messages at a steady rate, and record all that an application
+// would notice.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient } from "@azure/service-bus";
@@ -127,7 +128,8 @@ export class SteadyClients {
       .subscribe({
         processMessage: async ({ body, sequenceNumber }) => {
           received(body);
-          // A message in transit at a failure returns when its lock ends. The sequence numbers show the publisher's order.
+          // A message in transit at a failure returns when its lock ends. The sequence numbers show the publisher's
+          // order.
           sequences.set(Number(body), Number(sequenceNumber));
           this.flows.get(ENTITY)?.received.sort((a, b) => Number(sequences.get(a)) - Number(sequences.get(b)));
         },

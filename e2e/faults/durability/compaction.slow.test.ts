@@ -1,5 +1,5 @@
-// A queue that nobody reads stands at its first message. What else passes through the stream does not pile up behind it, and
-// who keeps what cannot go is named.
+// A queue that nobody reads stands at its first message. What else passes through the stream does not pile up behind
+// it, and who keeps what cannot go is named.
 import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import amqp from "amqplib";

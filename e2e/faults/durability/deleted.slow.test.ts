@@ -1,5 +1,5 @@
-// Somebody deletes the stream under a running gateway: its clients are told within seconds, the log names what happened, and
-// the next start serves the same queues, empty.
+// Somebody deletes the stream under a running gateway: its clients are told within seconds, the log names what
+// happened, and the next start serves the same queues, empty.
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateway.ts";
 import { openNats } from "../../harness/nats-client.ts";

@@ -1,5 +1,5 @@
-// One delivery that a client never acknowledges keeps itself, and nothing of what its queue settles after it: also where the
-// stream has a size limit, so that publishers would wait for ever.
+// One delivery that a client never acknowledges keeps itself, and nothing of what its queue settles after it: also
+// where the stream has a size limit, so that publishers would wait for ever.
 import amqp, { type ConsumeMessage } from "amqplib";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";

@@ -122,7 +122,9 @@ async function pass(gateway: Gateway, queue: string, batches: number): Promise<v
   await clients.close();
 }
 
-/** Empties the stream. A cut undoes the latest acknowledgements, so the queues of earlier cuts may hold messages again. */
+/**
+ * Empties the stream. A cut undoes the latest acknowledgements, so the queues of earlier cuts may hold messages again.
+ */
 async function untilTrimmed({ url, natsUrl }: Gateway, cut: number): Promise<void> {
   const connection = await amqplib.connect(url);
   const channel = await connection.createChannel();

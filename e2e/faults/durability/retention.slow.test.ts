@@ -22,7 +22,9 @@ const addDurable = (natsClient: NatsClient, name: string) =>
     mem_storage: true,
   });
 
-/** A gateway on which the first consumer of every list is deleted just before the page that starts near `seam` is read. */
+/**
+ * A gateway on which the first consumer of every list is deleted just before the page that starts near `seam` is read.
+ */
 async function startWithChurn(seam: number) {
   const nats = await startNats();
   const natsClient = await openNats(nats.url);

@@ -1,4 +1,5 @@
-// A settled message that is still in the stream is not in its queue, and an answer vouches only for settlements that are stored.
+// A settled message that is still in the stream is not in its queue, and an answer vouches only for settlements that
+// are stored.
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel, ConsumeMessage } from "amqplib";

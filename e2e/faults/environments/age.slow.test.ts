@@ -17,7 +17,10 @@ const ROUNDS = 200;
 const RECONNECTS = 4;
 const MAX_SAMPLES = 8;
 
-/** The tasks that repeat by timeouts, by the end of their files' names. Those with an interval are found in the sources, and those of a lifetime register themselves. */
+/**
+ * The tasks that repeat by timeouts, by the end of their files' names. Those with an interval are found in the sources,
+ * and those of a lifetime register themselves.
+ */
 const LOOPS: readonly string[] = [
   "health/watch",
   "reports/sampler",
@@ -122,7 +125,8 @@ it("heap, listeners and descriptors stay level while the periodic tasks run", { 
     bytes: 3 * 1024 * 1024,
     descriptors: RECONNECTS,
   });
-  // Work in progress counts too, and a sample stops the gateway long enough to start a recovery. Further rounds end that, but add to a leak.
+  // Work in progress counts too, and a sample stops the gateway long enough to start a recovery. Further rounds end
+  // that, but add to a leak.
   while (old.length < MAX_SAMPLES && limits.some(([name, limit]) => growth(name) >= limit)) {
     await age(ROUNDS / 8, 0);
     old.push(await held());

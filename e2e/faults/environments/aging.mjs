@@ -1,4 +1,5 @@
-// Preloaded into a gateway (`--import`): its periodic tasks run many times a second, and it reports what it holds on a signal.
+// Preloaded into a gateway (`--import`): its periodic tasks run many times a second, and it reports what it holds on a
+// signal.
 import { readdirSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { Socket } from "node:net";

@@ -1,4 +1,5 @@
-// AMQP_AUTH=nats with the nats.conf of docs/operators/nats-accounts.md, and Service Bus with the gateway user of docs/operators/deployment.md.
+// AMQP_AUTH=nats with the nats.conf of docs/operators/nats-accounts.md, and Service Bus with the gateway user of
+// docs/operators/deployment.md.
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/booted.ts";

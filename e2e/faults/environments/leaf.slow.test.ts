@@ -1,4 +1,5 @@
-// A gateway on a leaf node, with JetStream in the hub's domain. The leaf closes its link at any message above max_payload.
+// A gateway on a leaf node, with JetStream in the hub's domain. The leaf closes its link at any message above
+// max_payload.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";

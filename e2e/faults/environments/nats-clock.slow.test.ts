@@ -1,5 +1,5 @@
-// The wall clock of a NATS server steps, or differs from the others'. A test cannot set that clock, so it causes what a gateway would see.
-// The simulation has the clocks themselves (absence-rules.ts).
+// The wall clock of a NATS server steps, or differs from the others'. A test cannot set that clock, so it causes what a
+// gateway would see. The simulation has the clocks themselves (absence-rules.ts).
 import { execFile } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";

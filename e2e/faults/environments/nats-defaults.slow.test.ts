@@ -1,4 +1,5 @@
-// The gateway's own work needs none of the limits that only the embedded server raises: this nats-server has no configuration.
+// The gateway's own work needs none of the limits that only the embedded server raises: this nats-server has no
+// configuration.
 import type { ConfirmChannel } from "amqplib";
 import { expect, it } from "vitest";
 import { Http, managementUrl } from "../../harness/http.ts";

@@ -14,8 +14,8 @@ import { burst, channelOn, consume, GUEST, logOf, MIB } from "./site.ts";
 afterEach(releaseAll);
 
 /**
- * Gives the process a tenth of a core, as a container's quota does. Time that it waits for a CPU does not count. Returns the
- * function that ends this.
+ * Gives the process a tenth of a core, as a container's quota does. Time that it waits for a CPU does not count.
+ * Returns the function that ends this.
  */
 function throttle(pid: number) {
   const script = `

@@ -1,4 +1,5 @@
-// A write of nats-server fails for a moment, because the test lowers a limit of its process. The server remembers the error.
+// A write of nats-server fails for a moment, because the test lowers a limit of its process. The server remembers the
+// error.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";

@@ -88,7 +88,8 @@ describe("a nats-server killed again while the gateways take new leases", () => 
   it("is followed by a leader within seconds, and by an answer to what was asked meanwhile", async () => {
     const fleet = await Fleet.start(3);
     const times: number[] = [];
-    // Away for longer than a lease, back for about as long as it takes to have a leader, away until the new leases lapse.
+    // Away for longer than a lease, back for about as long as it takes to have a leader, away until the new leases
+    // lapse.
     for (const back of [900, 1_100, 1_300]) {
       await fleet.nats.kill();
       await sleep(3_400);

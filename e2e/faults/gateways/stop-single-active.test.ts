@@ -1,4 +1,5 @@
-// A stopping gateway passes each single active consumer on as soon as it is idle, whatever else its connection is doing.
+// A stopping gateway passes each single active consumer on as soon as it is idle, whatever else its connection is
+// doing.
 import { connect } from "amqplib";
 import { afterEach, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/booted.ts";

@@ -1,5 +1,5 @@
-// Gateways that are stopped one at a time, as in an upgrade: nothing that the others log asks for attention, and nothing comes
-// again that clients have done before they are disconnected.
+// Gateways that are stopped one at a time, as in an upgrade: nothing that the others log asks for attention, and
+// nothing comes again that clients have done before they are disconnected.
 import { type Channel, connect } from "amqplib";
 import { create_container } from "rhea";
 import { afterAll, expect, it } from "vitest";

@@ -1,4 +1,5 @@
-// The column "the client leaves" of the table of operations. All operations wait in one outage, during which their connections are lost.
+// The column "the client leaves" of the table of operations. All operations wait in one outage, during which their
+// connections are lost.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { Gateway } from "../../harness/gateway.ts";

@@ -1,6 +1,6 @@
-// Records the writes of each operation, and runs it again for each of them: its answer is lost, it arrives after a later change, or
-// its gateway dies right after it. Then the next change must work, and the next client must get every message and session.
-// CI runs a seeded sample. AMQP_OPERATIONS is a pattern of the operations to run whole, on
+// Records the writes of each operation, and runs it again for each of them: its answer is lost, it arrives after a
+// later change, or its gateway dies right after it. Then the next change must work, and the next client must get every
+// message and session. CI runs a seeded sample. AMQP_OPERATIONS is a pattern of the operations to run whole, on
 // AMQP_OPERATIONS_SERVERS servers.
 import { globSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

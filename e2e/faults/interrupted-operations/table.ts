@@ -372,7 +372,10 @@ const DETECTING = { RequiresDuplicateDetection: true };
 
 const NO_RENEWAL = { maxAutoLockRenewalDurationInMs: 0 };
 
-/** Completes every message that is not scheduled. In a session they must come in order, elsewhere by the end of their locks. */
+/**
+ * Completes every message that is not scheduled. In a session they must come in order, elsewhere by the end of their
+ * locks.
+ */
 async function completeAll(receiver: ServiceBusReceiver, isOrdered: boolean): Promise<void> {
   const stored = await receiver.peekMessages(20);
   const active = stored.filter(({ state }) => state === "active").map(({ body }) => `${body}`);
@@ -425,7 +428,10 @@ const locked = (settle: (receiver: ServiceBusReceiver, message: ServiceBusReceiv
     await settle(receiver, message);
   });
 
-/** A call by the holder of a session and of its first message. Whatever the outcome, the holder then gets the first active message. */
+/**
+ * A call by the holder of a session and of its first message. Whatever the outcome, the holder then gets the first
+ * active message.
+ */
 function sessionCall(
   done: string,
   call: (session: ServiceBusSessionReceiver, message: ServiceBusReceivedMessage) => Promise<unknown>,

@@ -1,4 +1,5 @@
-// Another user of the NATS account acts beside backlogs of every kind. No message is lost, except those that it deletes itself.
+// Another user of the NATS account acts beside backlogs of every kind. No message is lost, except those that it deletes
+// itself.
 import type { StoredMsg } from "@nats-io/jetstream";
 import { it } from "vitest";
 import { bootGateway } from "../../harness/booted.ts";

@@ -25,7 +25,10 @@ export interface Row {
   readonly warning?: RegExp;
   /** The gateway logs this warning if it serves Service Bus. */
   readonly serviceBusWarning?: RegExp;
-  /** With a nats-server that has this fault, of which the start warns, a queue with a consumer can lose its held messages. */
+  /**
+   * With a nats-server that has this fault, of which the start warns, a queue with a consumer can lose its held
+   * messages.
+   */
   readonly serverFault?: RegExp;
   readonly isBehindLeaf?: boolean;
   /** It is not done to the bucket. */

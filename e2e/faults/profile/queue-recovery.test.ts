@@ -1,4 +1,5 @@
-// A queue's owner keeps to the queue's rules after a restart, a purge by NATS's tools, a lost stream, and while its reader lags.
+// A queue's owner keeps to the queue's rules after a restart, a purge by NATS's tools, a lost stream, and while its
+// reader lags.
 import type { ConsumeMessage, GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";

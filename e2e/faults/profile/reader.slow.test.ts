@@ -1,4 +1,5 @@
-// Classic queues under the profile, which share one reader. The simulation has the orders of events; these tests count real requests.
+// Classic queues under the profile, which share one reader. The simulation has the orders of events; these tests count
+// real requests.
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
@@ -20,7 +21,10 @@ async function start(conf = "") {
   return { nats, tap, requests, cursors, open, first, channel: await channelOn(first) };
 }
 
-/** The messages that were pulled for queues. The trim and the sizes list checkpoints or everything, at times of their own. */
+/**
+ * The messages that were pulled for queues. The trim and the sizes list checkpoints or everything, at times of their
+ * own.
+ */
 function pulled(requests: readonly string[]): number {
   const consumerOf = (request: string) => /\.(\$\w+-\w+)/.exec(request)?.[1];
   const routine = new Set(requests.filter((each) => /\$list-.*(\$pos|:">")/s.test(each)).map(consumerOf));

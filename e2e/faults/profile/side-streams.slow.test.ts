@@ -1,4 +1,5 @@
-// The streams of stream queues and delayed messages, under limits and permissions of NATS, and after an operator's changes.
+// The streams of stream queues and delayed messages, under limits and permissions of NATS, and after an operator's
+// changes.
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";

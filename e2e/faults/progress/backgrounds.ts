@@ -1,4 +1,5 @@
-// Traffic that never ends. Each background runs on several queues, so it goes on when an operation purges or deletes one of them.
+// Traffic that never ends. Each background runs on several queues, so it goes on when an operation purges or deletes
+// one of them.
 import type { Channel, ConsumeMessage } from "amqplib";
 import { expect } from "vitest";
 import { declareDelayed, transactor } from "../../harness/delays.ts";
@@ -15,7 +16,10 @@ export interface Background {
   readonly backlog: number;
   /** The backlog is ready in the queue, and waits for slow workers. A purge or deletion must not deliver it first. */
   readonly hasStandingBacklog?: true;
-  /** Declares and fills one queue. Resolves to the function that starts its traffic, which calls `completed` for each message. */
+  /**
+   * Declares and fills one queue. Resolves to the function that starts its traffic, which calls `completed` for each
+   * message.
+   */
   prepare(site: Site, queue: string, completed: () => void): Promise<() => Promise<unknown>>;
 }
 

@@ -1,4 +1,5 @@
-// A queue with very many bindings gets all messages of their exchange, and checks each foreign one against the topology.
+// A queue with very many bindings gets all messages of their exchange, and checks each foreign one against the
+// topology.
 import { expect, it, onTestFinished } from "vitest";
 import { fill, openSite } from "./site.ts";
 

@@ -1,5 +1,6 @@
-// The law of progress: beside traffic that never ends, an operation waits only for work that was accepted before it, and for a fixed
-// number of further rounds. The table measures a wait by the messages that the background completes meanwhile, not by the clock.
+// The law of progress: beside traffic that never ends, an operation waits only for work that was accepted before it,
+// and for a fixed number of further rounds. The table measures a wait by the messages that the background completes
+// meanwhile, not by the clock.
 import { expect, it } from "vitest";
 import { isFullRun, SAMPLE, sample } from "../../harness/full-run.ts";
 import { randomOf } from "../../harness/random.ts";

@@ -1,4 +1,5 @@
-// Dead letters wait for their share of the publish window before they are routed. A later change must not take their route away.
+// Dead letters wait for their share of the publish window before they are routed. A later change must not take their
+// route away.
 import type { ConfirmChannel, Message } from "amqplib";
 import { expect, it } from "vitest";
 import { fill, openSite } from "./site.ts";

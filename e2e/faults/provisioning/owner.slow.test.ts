@@ -1,4 +1,5 @@
-// An account has one deployment: another one is refused before it changes anything, also on streams of earlier releases.
+// An account has one deployment: another one is refused before it changes anything, also on streams of earlier
+// releases.
 import { Kvm } from "@nats-io/kv";
 import { describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";

@@ -1,4 +1,5 @@
-// AMQP_STREAM_REPLICAS raises all streams and their consumers, and lowers none. Without it, new streams get three if they can.
+// AMQP_STREAM_REPLICAS raises all streams and their consumers, and lowers none. Without it, new streams get three if
+// they can.
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { bootGateway } from "../../harness/booted.ts";

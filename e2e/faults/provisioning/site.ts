@@ -1,4 +1,5 @@
-// A nats-server for one test, with gateways that have exactly the permissions of docs/operators/deployment.md, and its operator.
+// A nats-server for one test, with gateways that have exactly the permissions of docs/operators/deployment.md, and its
+// operator.
 import { readFileSync } from "node:fs";
 import type { StreamConfig } from "@nats-io/jetstream";
 import type { ConfirmChannel } from "amqplib";

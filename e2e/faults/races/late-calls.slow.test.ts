@@ -1,4 +1,5 @@
-// A gateway's call to the topology leader arrives late, as after a partition: the gateway has repeated it, and its client has gone on.
+// A gateway's call to the topology leader arrives late, as after a partition: the gateway has repeated it, and its
+// client has gone on.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";

@@ -1,4 +1,5 @@
-// NATS allows a stream 50 open atomic batches, and gives one up after ten seconds. Every kind of atomic write waits for its turn.
+// NATS allows a stream 50 open atomic batches, and gives one up after ten seconds. Every kind of atomic write waits for
+// its turn.
 
 import { headers } from "@nats-io/nats-core";
 import { connect as connectNats } from "@nats-io/transport-node";

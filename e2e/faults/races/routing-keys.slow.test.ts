@@ -1,4 +1,5 @@
-// A message with several routing keys reaches each queue once, also if bindings change between its routing and its storage.
+// A message with several routing keys reaches each queue once, also if bindings change between its routing and its
+// storage.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -15,7 +16,10 @@ describe.each([
   ["BCC", "follower"],
   ["dead letter", "follower"],
 ])("%s on the %s", (kind, role) => {
-  /** The content of `plain`, bound with these keys, after a change that raced with a message for the keys `first` and `second`. */
+  /**
+   * The content of `plain`, bound with these keys, after a change that raced with a message for the keys `first` and
+   * `second`.
+   */
   async function race(
     keys: readonly string[],
     change: (channel: ConfirmChannel) => Promise<unknown>,

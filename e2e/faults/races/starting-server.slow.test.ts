@@ -1,4 +1,5 @@
-// What a NATS server of a cluster does for some milliseconds while it starts. The tap makes it last long enough for a test.
+// What a NATS server of a cluster does for some milliseconds while it starts. The tap makes it last long enough for a
+// test.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { failToStart, startGateway } from "../../harness/gateway.ts";

@@ -1,4 +1,5 @@
-// Every command waits while JetStream is unavailable, until AMQP_NATS_TIMEOUT closes its connection. After that it has no effect.
+// Every command waits while JetStream is unavailable, until AMQP_NATS_TIMEOUT closes its connection. After that it has
+// no effect.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -20,7 +20,10 @@ async function send({ administration }: BusGateway, path: string, count: number,
 
 const tapOn = (url: string): Promise<NatsTap> => NatsTap.start(Number(new URL(url).port));
 
-/** The writes and requests to the stream of Service Bus that pass the tap during one send, including those of background work. */
+/**
+ * The writes and requests to the stream of Service Bus that pass the tap during one send, including those of background
+ * work.
+ */
 async function requestsOfSend(tap: NatsTap, gateway: BusGateway, path: string): Promise<number> {
   let requests = 0;
   tap.intercept = ({ subject }) => {

@@ -1,4 +1,5 @@
-// A NATS cluster redelivers messages before their ack wait ends. No other gateway may pass those on while they are locked.
+// A NATS cluster redelivers messages before their ack wait ends. No other gateway may pass those on while they are
+// locked.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";

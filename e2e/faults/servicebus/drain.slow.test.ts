@@ -1,4 +1,5 @@
-// A receive that times out drains its link. That, or closing the link, ends a pull that NATS may be answering at that moment.
+// A receive that times out drains its link. That, or closing the link, ends a pull that NATS may be answering at that
+// moment.
 
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";

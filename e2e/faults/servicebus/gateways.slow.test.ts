@@ -1,4 +1,5 @@
-// Two gateways with the same entities on one nats-server, one of which is killed: locks hold across both, and nothing is lost.
+// Two gateways with the same entities on one nats-server, one of which is killed: locks hold across both, and nothing
+// is lost.
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../../harness/gateway.ts";

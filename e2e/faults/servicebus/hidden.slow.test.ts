@@ -1,4 +1,5 @@
-// Messages that must not wait for JetStream's ack wait: after a pause of the gateway, a lost connection, or a batch deletion.
+// Messages that must not wait for JetStream's ack wait: after a pause of the gateway, a lost connection, or a batch
+// deletion.
 import { setTimeout as sleep } from "node:timers/promises";
 import { typed } from "@amqp/codec10";
 import { ServiceBusAdministrationClient, type ServiceBusReceiver } from "@azure/service-bus";

@@ -1,4 +1,5 @@
-// The connection to NATS breaks at one write of a session or a lease. Locks last five minutes, so no test passes by their expiry.
+// The connection to NATS breaks at one write of a session or a lease. Locks last five minutes, so no test passes by
+// their expiry.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { beforeAll, describe, expect, it } from "vitest";

@@ -1,4 +1,5 @@
-// A redelivery that races with the settlement of the previous holder. A NAK from outside stands in for the end of the ack wait.
+// A redelivery that races with the settlement of the previous holder. A NAK from outside stands in for the end of the
+// ack wait.
 import { encodeMessage } from "@amqp/codec10";
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";

@@ -1,5 +1,5 @@
-// A settlement that full storage refuses ends its lock, so that a client which ignores the refusal cannot delete the message.
-// .NET does not run here, so another client sends its SDK's frames.
+// A settlement that full storage refuses ends its lock, so that a client which ignores the refusal cannot delete the
+// message. .NET does not run here, so another client sends its SDK's frames.
 import { setTimeout as sleep } from "node:timers/promises";
 import { arrayOf, fields, type Outcome, typed } from "@amqp/codec10";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";

@@ -85,7 +85,8 @@ it("a rolling restart repeats neither long jobs nor the short jobs of sessions",
 
   const started: string[] = [];
   const finish = Promise.withResolvers<void>();
-  // After a reconnect, this SDK's processor would send its completion on the old connection. Another client names the lock token, as .NET does.
+  // After a reconnect, this SDK's processor would send its completion on the old connection. Another client names the
+  // lock token, as .NET does.
   const completer = open().createReceiver("jobs");
   const processMessage = async (message: ServiceBusReceivedMessage) => {
     started.push(message.body);

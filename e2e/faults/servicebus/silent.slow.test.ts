@@ -1,4 +1,5 @@
-// A gateway that is cut off from NATS loses its lease within seconds, but its clients keep their locks and subscriptions.
+// A gateway that is cut off from NATS loses its lease within seconds, but its clients keep their locks and
+// subscriptions.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it, onTestFinished } from "vitest";
 import { startNats } from "../../harness/nats-server.ts";

@@ -1,4 +1,5 @@
-// A stop waits for the whole job, not only for its unsettled delivery. .NET does not run here, so other clients send its SDK's frames.
+// A stop waits for the whole job, not only for its unsettled delivery. .NET does not run here, so other clients send
+// its SDK's frames.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fields } from "@amqp/codec10";

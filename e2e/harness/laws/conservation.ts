@@ -1,6 +1,6 @@
-// The law of conservation: every confirmed copy of a message is acknowledged, dead-lettered, or discarded for a reason that this
-// model expects. The test empties a surviving queue first, so a copy that was still queued counts as acknowledged.
-// The simulation and the torture test both check it, on the record that queue-life.ts writes.
+// The law of conservation: every confirmed copy of a message is acknowledged, dead-lettered, or discarded for a reason
+// that this model expects. The test empties a surviving queue first, so a copy that was still queued counts as
+// acknowledged. The simulation and the torture test both check it, on the record that queue-life.ts writes.
 import type { Fault } from "./history.ts";
 
 /** The gateway only estimates NATS's clock, and a client learns of its connection's end a moment late. */

@@ -1,5 +1,5 @@
-// The laws of where a message goes: confirmed is delivered, to the queues that were bound and to no other, and what comes
-// is what was published.
+// The laws of where a message goes: confirmed is delivered, to the queues that were bound and to no other, and what
+// comes is what was published.
 import type { Delivery, History, Publish } from "./history.ts";
 import type { Losses } from "./lives.ts";
 import type { Purges } from "./purge.ts";
@@ -31,7 +31,10 @@ export function lastDeletion({ operations, drained }: History, queue: string): n
   return Math.max(0, ...deletions.map(({ answered, sent }) => answered ?? sent + LATE));
 }
 
-/** A queue gets what was confirmed while it was bound, unless a purge or a lost consumer without acknowledgement took it. */
+/**
+ * A queue gets what was confirmed while it was bound, unless a purge or a lost consumer without acknowledgement took
+ * it.
+ */
 export function everyConfirmedArrives(missing: readonly Missing[], purges: Purges, losses: Losses): Violation[] {
   return missing
     .filter(({ queue, publish }) => purges.mayHaveTaken(queue, publish).length === 0)

@@ -13,8 +13,8 @@ import type { Violation } from "./violation.ts";
 const TOGETHER = 500;
 
 /**
- * Judged where the queue was drained, and not deleted since; a message that anybody settled for good may be gone. What was
- * delivered is in the queue, also where its binding was being undone when it was stored.
+ * Judged where the queue was drained, and not deleted since; a message that anybody settled for good may be gone. What
+ * was delivered is in the queue, also where its binding was being undone when it was stored.
  */
 export function handedBackComesAgain(history: History, spans: Spans, purges: Purges, losses: Losses): Violation[] {
   const { drained, lives, faults } = history;

@@ -1,5 +1,5 @@
-// What happened in a torture run, as its clients saw it: every operation with when it was sent and when it was answered.
-// Written by the actors, read by the laws (laws/), which know nothing of sockets.
+// What happened in a torture run, as its clients saw it: every operation with when it was sent and when it was
+// answered. Written by the actors, read by the laws (laws/), which know nothing of sockets.
 
 /** How a client's question ended. `unknown`: its connection was lost first, so it may have been done or not. */
 export type Outcome = "ok" | "refused" | "unknown";
@@ -57,7 +57,10 @@ export interface Operation {
   messages?: number;
 }
 
-/** How a delivery ended. `discard`: rejected without requeue; `sent`: to a consumer without acknowledgement, by being sent. */
+/**
+ * How a delivery ended. `discard`: rejected without requeue; `sent`: to a consumer without acknowledgement, by being
+ * sent.
+ */
 export type Settlement = "ack" | "requeue" | "discard" | "sent";
 
 /** A message that came to a client. */
@@ -133,7 +136,9 @@ export interface Fault {
     | "server-kill"
     | "storage-full"
     | "lease-lapsed";
-  /** The gateway's number; -1 for NATS, also where it is one of three servers that died or was cut off (`server-kill`). */
+  /**
+   * The gateway's number; -1 for NATS, also where it is one of three servers that died or was cut off (`server-kill`).
+   */
   readonly target: number;
   readonly from: number;
   /** When the process was back and served; of three servers, when each had every copy again. */

@@ -1,5 +1,5 @@
-// What a consumer's life says of messages that are not seen: how long one may be in its hands or on the way back from it,
-// and until when one may be lost with it.
+// What a consumer's life says of messages that are not seen: how long one may be in its hands or on the way back from
+// it, and until when one may be lost with it.
 import type { Delivery, Fault, History, Life, Publish } from "./history.ts";
 
 /** How long a gateway that is not disturbed takes to notice and put back, milliseconds. */
@@ -11,7 +11,9 @@ export const LEASE = 6_000;
 /** A fault so long before a life's end may still be at work on what that life held. */
 const BEFORE = 10_000;
 
-/** NATS writes a consumer's state every tenth of a second: what it was told earlier than this before a kill, it knows. */
+/**
+ * NATS writes a consumer's state every tenth of a second: what it was told earlier than this before a kill, it knows.
+ */
 const FLUSHED = 1_000;
 /** How long after it is back until gateways have told it again what it forgot. */
 const RECOVERED = 5_000;
@@ -22,8 +24,8 @@ export function isOfNats({ kind }: Fault): boolean {
 }
 
 /**
- * NATS was killed so soon that it may have forgotten what it was told between these times: until when the gateway that told it
- * has to live to repeat that.
+ * NATS was killed so soon that it may have forgotten what it was told between these times: until when the gateway that
+ * told it has to live to repeat that.
  */
 export function forgottenUntil(from: number, until: number, faults: readonly Fault[]): number | undefined {
   const kills = faults.filter(
@@ -32,7 +34,9 @@ export function forgottenUntil(from: number, until: number, faults: readonly Fau
   return kills.length === 0 ? undefined : Math.max(...kills.map((kill) => kill.until + RECOVERED));
 }
 
-/** Whether that gateway was killed or suspended between these times, or lost its lease; `restarts`: or was restarted. */
+/**
+ * Whether that gateway was killed or suspended between these times, or lost its lease; `restarts`: or was restarted.
+ */
 export function isDisturbed(
   gateway: number,
   from: number,
@@ -58,8 +62,8 @@ export function goneBy({ ended, inOrder, gateway }: Life, faults: readonly Fault
 }
 
 /**
- * Until when what is given to a consumer without acknowledgement may be lost with it: until its gateway has noticed that
- * nobody is there. Undefined: all that it was sent was read.
+ * Until when what is given to a consumer without acknowledgement may be lost with it: until its gateway has noticed
+ * that nobody is there. Undefined: all that it was sent was read.
  */
 export function losesUntil({ noAck, ended, inOrder, gateway }: Life, faults: readonly Fault[]): number | undefined {
   if (!noAck || inOrder) return undefined;
@@ -101,8 +105,8 @@ export class Losses {
   }
 
   /**
-   * Whether a confirmed message that never came may have gone so. Not with a consumer that was given younger messages for
-   * so long that it would have been given this one: NATS gives what was put back first.
+   * Whether a confirmed message that never came may have gone so. Not with a consumer that was given younger messages
+   * for so long that it would have been given this one: NATS gives what was put back first.
    */
   mayExplain(queue: string, { sent, answered }: Publish): boolean {
     const lossy = (this.#lossy.get(queue) ?? []).filter(({ until }) => sent <= until);

@@ -94,7 +94,10 @@ export function ownership(more: Partial<Ownership> = {}): Ownership {
   };
 }
 
-/** Exchange, queue and binding stand; one message is published, delivered and acknowledged; the queue is drained and deleted. */
+/**
+ * Exchange, queue and binding stand; one message is published, delivered and acknowledged; the queue is drained and
+ * deleted.
+ */
 export function right(): History {
   const history = emptyHistory({ x: "direct" });
   history.operations.push(

@@ -1,5 +1,5 @@
-// The torture's judge on constructed histories, as in delivery.test.ts: exclusive queues, who may use them, and when they
-// must be gone.
+// The torture's judge on constructed histories, as in delivery.test.ts: exclusive queues, who may use them, and when
+// they must be gone.
 import { describe, expect, it } from "vitest";
 import type { Fault, History, Operation } from "./history.ts";
 import { fault, operation, ownership, wrong } from "./made.ts";

@@ -1,6 +1,6 @@
-// The laws of exclusive queues: nobody but the owner's connection uses one while that lives, on any gateway; and it goes
-// with it: within a second of the socket's end where nothing else happens, within 15 s where a gateway died, later only
-// by what NATS was away. A gateway that lost its lease (killed, stopped, or NATS away) may lose what its
+// The laws of exclusive queues: nobody but the owner's connection uses one while that lives, on any gateway; and it
+// goes with it: within a second of the socket's end where nothing else happens, within 15 s where a gateway died, later
+// only by what NATS was away. A gateway that lost its lease (killed, stopped, or NATS away) may lose what its
 // connections own; even then nobody else may use it, but declare it anew.
 import type { Fault, History, Operation, Ownership } from "./history.ts";
 import { isOfNats, LEASE } from "./lives.ts";
@@ -38,7 +38,9 @@ function goneFrom({ ended }: Ownership, faults: readonly Fault[]): number {
   return end;
 }
 
-/** For the reference model: a queue that went with its owner is as good as deleted, at some moment between these two. */
+/**
+ * For the reference model: a queue that went with its owner is as good as deleted, at some moment between these two.
+ */
 export function ownersGone({ ownerships, faults }: History): Operation[] {
   return ownerships.map((ownership) => {
     const { queue, gateway, until, sent: declared, gone } = ownership;

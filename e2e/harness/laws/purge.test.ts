@@ -1,4 +1,5 @@
-// The torture's judge on constructed histories, as in delivery.test.ts: what a purge must take, may take and must spare.
+// The torture's judge on constructed histories, as in delivery.test.ts: what a purge must take, may take and must
+// spare.
 import { describe, expect, it } from "vitest";
 import type { History } from "./history.ts";
 import { delivery, fault, life, operation, publish, purge, wrong } from "./made.ts";

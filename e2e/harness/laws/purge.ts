@@ -1,5 +1,5 @@
-// The laws of queue.purge: it takes what is ready and was confirmed before it began; it spares what clients hold, what is
-// published after it, and says how many it took. What was published meanwhile may go either way.
+// The laws of queue.purge: it takes what is ready and was confirmed before it began; it spares what clients hold, what
+// is published after it, and says how many it took. What was published meanwhile may go either way.
 import type { History, Operation, Publish } from "./history.ts";
 import { goneBy, HEALED, isOfNats, NOTICED } from "./lives.ts";
 import { LATE } from "./spans.ts";
@@ -35,7 +35,9 @@ export class Purges {
     return purges;
   }
 
-  /** Those that may have taken a message that was published then, up to the first that certainly did if nobody had it. */
+  /**
+   * Those that may have taken a message that was published then, up to the first that certainly did if nobody had it.
+   */
   mayHaveTaken(queue: string, publish: Publish): readonly Operation[] {
     const takers: Operation[] = [];
     for (const purge of this.of(queue)) {
@@ -56,8 +58,8 @@ export class Purges {
   }
 
   /**
-   * Confirmed before the purge was asked for, and certainly ready: in no hands, not on the way to any or back. Where the
-   * message may ever have been in somebody's, NATS must have been there for long; and for a moment after the answer
+   * Confirmed before the purge was asked for, and certainly ready: in no hands, not on the way to any or back. Where
+   * the message may ever have been in somebody's, NATS must have been there for long; and for a moment after the answer
    * always, since a crash takes what it was told last.
    */
   mustTake(purge: Operation, { sent, answered, outcome }: Publish): boolean {

@@ -21,7 +21,10 @@ const TTL_MS = 300;
 const LONG_TTL_MS = 2_500;
 const NEVER_MS = 1_000_000;
 const RETRY_DELAY_MS = 200;
-/** Around the sizes above which a queue keeps no idle body, and reads no further ahead for remote and for local consumers. */
+/**
+ * Around the sizes above which a queue keeps no idle body, and reads no further ahead for remote and for local
+ * consumers.
+ */
 const BODY_BYTES = [0, 1_024, 1_025, 4_096, 4_097, 32_768, 32_769];
 
 type Outcome = Copy["deliveries"][number]["outcome"];
@@ -66,13 +69,17 @@ export interface Session {
 export interface Stage {
   readonly random: Random;
   readonly hasProfile: boolean;
-  /** The numbers of messages to draw from. They lie on both sides of the number of dead letters that are stored at once. */
+  /**
+   * The numbers of messages to draw from. They lie on both sides of the number of dead letters that are stored at once.
+   */
   readonly sizes: readonly number[];
   /** How long a missing message or deletion is awaited after the latest fault. */
   readonly patienceMs: number;
   now(): number;
   sleep(ms: number): Promise<unknown>;
-  /** Runs the work on a new connection to any gateway, and closes that. Resolves to whether all operations succeeded. */
+  /**
+   * Runs the work on a new connection to any gateway, and closes that. Resolves to whether all operations succeeded.
+   */
   attempt(work: (session: Session) => Promise<unknown>): Promise<boolean>;
   /** When the latest fault ended. Infinite during a fault. */
   calmSince(): number;
@@ -231,7 +238,10 @@ class Play {
     await Promise.all(publishes);
   }
 
-  /** Takes some messages, and settles them all at once. A temporary queue's consumer stays until then, and the queue ends next. */
+  /**
+   * Takes some messages, and settles them all at once. A temporary queue's consumer stays until then, and the queue
+   * ends next.
+   */
   async #consume(session: Session, { isTemporary }: { isTemporary: boolean }): Promise<void> {
     const { random, sleep, now } = this.#stage;
     const life = this.#life;

@@ -11,7 +11,10 @@ import type { Violation } from "./violation.ts";
 /** Two sockets are read in an order that says nothing about deliveries closer than this. */
 const TOGETHER = 500;
 
-/** What was settled, surely and in time, does not come again; what was sent to a consumer without acknowledgement is settled. */
+/**
+ * What was settled, surely and in time, does not come again; what was sent to a consumer without acknowledgement is
+ * settled.
+ */
 export function settledIsSettled(history: History): Violation[] {
   const violations: Violation[] = [];
   for (const [, deliveries] of grouped(history)) {
@@ -31,8 +34,9 @@ export function settledIsSettled(history: History): Violation[] {
 }
 
 /**
- * It was settled for good; the gateway answered a later question that waits for settlements; it lived and held its lease
- * until it could repeat what a NATS server that was killed had forgotten; and nobody else was given the message meanwhile.
+ * It was settled for good; the gateway answered a later question that waits for settlements; it lived and held its
+ * lease until it could repeat what a NATS server that was killed had forgotten; and nobody else was given the message
+ * meanwhile.
  */
 function isSurelySettled(settled: Delivery, all: readonly Delivery[], faults: readonly Fault[]): boolean {
   const { settlement, settledAt, syncedAt, at, gateway } = settled;
@@ -40,7 +44,8 @@ function isSurelySettled(settled: Delivery, all: readonly Delivery[], faults: re
     return false;
   }
   const repeatedBy = forgottenUntil(settledAt, syncedAt, faults);
-  // A passive declare fails behind acknowledgements that a lapse has made void. A consumer without them has no such proof.
+  // A passive declare fails behind acknowledgements that a lapse has made void. A consumer without them has no such
+  // proof.
   const mayBeVoid = repeatedBy !== undefined || settlement === "sent";
   const isShaken = mayBeVoid && isDisturbed(gateway, at, repeatedBy ?? syncedAt, faults, repeatedBy !== undefined);
   return !isShaken && !all.some((each) => each !== settled && each.at >= at && each.at <= syncedAt);
@@ -64,7 +69,9 @@ export function secondIsFlagged(history: History): Violation[] {
   return violations;
 }
 
-/** What one channel published comes to one consumer in that order, redeliveries and other priorities aside. AMQP 4.7. */
+/**
+ * What one channel published comes to one consumer in that order, redeliveries and other priorities aside. AMQP 4.7.
+ */
 export function orderIsKept(history: History, spans: Spans): Violation[] {
   const published = byId(history.publishes);
   const latest = new Map<string, { readonly place: number; readonly delivery: Delivery }>();

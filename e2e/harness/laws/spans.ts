@@ -8,7 +8,10 @@ export interface Span {
   readonly until: number;
 }
 
-/** How long an operation whose connection was lost may still take effect: a broker looks for its leader, a NATS server restarts. */
+/**
+ * How long an operation whose connection was lost may still take effect: a broker looks for its leader, a NATS server
+ * restarts.
+ */
 export const LATE = 60_000;
 
 /** What an operation makes, or takes away: its effect lies between `sent` and `end`. */
@@ -44,7 +47,10 @@ export class Spans {
     return this.#asked.keys();
   }
 
-  /** Does the queue certainly get what was stored at some moment between these two? By ONE binding that stood throughout. */
+  /**
+   * Does the queue certainly get what was stored at some moment between these two? By ONE binding that stood
+   * throughout.
+   */
   certainly(queue: string, exchange: string, routingKey: string, from: number, until: number): boolean {
     return this.#matching(queue, exchange, routingKey).some((key) =>
       this.#of(this.#certain, queue, exchange, key, certainSpans).some(
@@ -132,7 +138,9 @@ function changes(operations: readonly Operation[]): readonly Change[] {
     .map(({ sent, answered, outcome }) => ({ sent, end: answered ?? sent + LATE, sure: outcome === "ok" }));
 }
 
-/** Made for sure, from the answer until somebody asks to take it away; nobody may have taken it away around the making. */
+/**
+ * Made for sure, from the answer until somebody asks to take it away; nobody may have taken it away around the making.
+ */
 function certainSpans(makes: readonly Change[], takes: readonly Change[]): readonly Span[] {
   const spans: Span[] = [];
   for (const make of makes) {

@@ -1,5 +1,5 @@
-// A queue with ready messages and a consumer with credit delivers, and a due message arrives, within 30 s in which NATS is healthy
-// and has room. The gateways' own warnings are the evidence.
+// A queue with ready messages and a consumer with credit delivers, and a due message arrives, within 30 s in which NATS
+// is healthy and has room. The gateways' own warnings are the evidence.
 import type { Fault } from "./history.ts";
 import type { Violation } from "./violation.ts";
 

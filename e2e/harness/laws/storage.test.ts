@@ -1,4 +1,5 @@
-// A storage fault excuses only what happened to earlier messages and bindings. The history's message is published at 1,000 ms.
+// A storage fault excuses only what happened to earlier messages and bindings. The history's message is published at
+// 1,000 ms.
 import { expect, it } from "vitest";
 import type { History } from "./history.ts";
 import { delivery, operation, wrong } from "./made.ts";

@@ -1,5 +1,5 @@
-// The law of transactions on constructed histories, as in delivery.test.ts: one transaction takes m1 from q and publishes t1
-// and t2 to it.
+// The law of transactions on constructed histories, as in delivery.test.ts: one transaction takes m1 from q and
+// publishes t1 and t2 to it.
 import { describe, expect, it } from "vitest";
 import type { Delivery, History, Transaction } from "./history.ts";
 import { delivery, fault, publish, wrong } from "./made.ts";

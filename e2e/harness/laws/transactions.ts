@@ -1,5 +1,6 @@
-// The law of transactions, all or nothing: either every message that one published is delivered and what it acknowledged never
-// comes again, or none is and all of that does. Where the client never learnt the outcome, one message that came tells it.
+// The law of transactions, all or nothing: either every message that one published is delivered and what it
+// acknowledged never comes again, or none is and all of that does. Where the client never learnt the outcome, one
+// message that came tells it.
 import type { Delivery, History, Transaction } from "./history.ts";
 import { forgottenUntil, isDisturbed } from "./lives.ts";
 import { grouped } from "./settlement.ts";
@@ -10,9 +11,9 @@ import type { Violation } from "./violation.ts";
 const UNDER_WAY = 1_000;
 
 /**
- * Judged where all its queues were drained: what is to come has come then. A NATS server that is killed around the commit, and
- * the gateway with it, may forget that it has delivered what was acknowledged, and deliver it again; but no other transaction can
- * acknowledge it.
+ * Judged where all its queues were drained: what is to come has come then. A NATS server that is killed around the
+ * commit, and the gateway with it, may forget that it has delivered what was acknowledged, and deliver it again; but no
+ * other transaction can acknowledge it.
  */
 export function allOrNothing(history: History): Violation[] {
   const { transactions, drained, deleted = new Set() } = history;

@@ -1,5 +1,5 @@
-// The law of the trim: whoever wants a message of the stream gets it. That nothing stays which nobody wants is nothingIsLeft's
-// (settlement.ts), at the end.
+// The law of the trim: whoever wants a message of the stream gets it. That nothing stays which nobody wants is
+// nothingIsLeft's (settlement.ts), at the end.
 import type { History } from "./history.ts";
 import type { Violation } from "./violation.ts";
 

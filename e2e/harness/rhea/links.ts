@@ -39,7 +39,10 @@ export async function connectTo(port: number, options: object = {}): Promise<Con
   return connection;
 }
 
-/** What {@link connectTo} throws if its open is refused with this error. Under the profile the socket ends without a frame. */
+/**
+ * What {@link connectTo} throws if its open is refused with this error. Under the profile the socket ends without a
+ * frame.
+ */
 export function refusedOpen(error: object): object {
   return hasProfile() ? { message: "disconnected" } : error;
 }

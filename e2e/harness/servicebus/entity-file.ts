@@ -1,4 +1,5 @@
-// The entities of a gateway, and how a client connects to it: for programs too, which cannot load what belongs to tests.
+// The entities of a gateway, and how a client connects to it: for programs too, which cannot load what belongs to
+// tests.
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -23,7 +23,10 @@ export async function storedBytes(gateway: BootedGateway): Promise<number> {
   return (await request<{ state: { bytes: number } }>(gateway, `$JS.API.STREAM.INFO.${STREAM}`)).state.bytes;
 }
 
-/** Fills the storage up to this part of its reserve, with a message of no entity. Resolves to the function that deletes that. */
+/**
+ * Fills the storage up to this part of its reserve, with a message of no entity. Resolves to the function that deletes
+ * that.
+ */
 export async function fillReserve(gateway: BootedGateway, ratio: number): Promise<() => Promise<void>> {
   const bytes = Math.floor(LIMIT_BYTES * (0.9 + ratio / 10)) - (await storedBytes(gateway));
   const { seq } = await request<{ seq: number }>(gateway, "amqp-sb.$ballast", Buffer.alloc(bytes));

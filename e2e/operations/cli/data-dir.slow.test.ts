@@ -1,4 +1,5 @@
-// Commands act only on the broker of the folder that they name, change nothing after bad input, and leave the folder usable.
+// Commands act only on the broker of the folder that they name, change nothing after bad input, and leave the folder
+// usable.
 import { execFileSync } from "node:child_process";
 import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// The image in the place of Microsoft's emulator, started as Testcontainers starts that: with its variables, and without a file.
+// The image in the place of Microsoft's emulator, started as Testcontainers starts that: with its variables, and
+// without a file.
 import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";

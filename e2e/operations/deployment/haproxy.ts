@@ -1,4 +1,5 @@
-// HAProxy before gateways, as docs/operators/deployment.md configures it. e2e/operations/deployment/install.sh brings it.
+// HAProxy before gateways, as docs/operators/deployment.md configures it. e2e/operations/deployment/install.sh brings
+// it.
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";

@@ -1,4 +1,5 @@
-// The Helm chart and the plain manifests, on an API server without nodes. The pods run as processes, on other addresses.
+// The Helm chart and the plain manifests, on an API server without nodes. The pods run as processes, on other
+// addresses.
 import { spawn } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";

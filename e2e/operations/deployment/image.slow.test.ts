@@ -1,5 +1,6 @@
-// The image on podman, as the tools of test suites start it: with their variables, files and readiness checks, on random ports,
-// and with clients outside the container. One file has all of these tests, because the build is expensive.
+// The image on podman, as the tools of test suites start it: with their variables, files and readiness checks, on
+// random ports, and with clients outside the container. One file has all of these tests, because the build is
+// expensive.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

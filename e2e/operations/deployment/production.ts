@@ -1,5 +1,5 @@
-// The reference deployment, started from the files in deploy/production without a container engine. Only addresses and the
-// store's folder differ, and each process sees only the secrets that compose.yaml gives it.
+// The reference deployment, started from the files in deploy/production without a container engine. Only addresses and
+// the store's folder differ, and each process sees only the secrets that compose.yaml gives it.
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";

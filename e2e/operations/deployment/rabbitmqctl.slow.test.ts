@@ -1,4 +1,5 @@
-// A setup script and a Prometheus scrape get the answers of rabbitmqctl.txt. A full run checks that file against a real RabbitMQ.
+// A setup script and a Prometheus scrape get the answers of rabbitmqctl.txt. A full run checks that file against a real
+// RabbitMQ.
 import { spawnSync } from "node:child_process";
 import { statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
-// A rolling upgrade as Kubernetes makes it: a new gateway is ready before an old one stops, behind HAProxy, which goes by
-// /readyz. Clients that connect again, as their libraries do by themselves, lose nothing.
-// AMQP_UPGRADE_FROM names the `amqp-gateway.js` of a release for the old gateways, as `.ci/long` does. Otherwise they are this build too.
+// A rolling upgrade as Kubernetes makes it: a new gateway is ready before an old one stops, behind HAProxy, which goes
+// by /readyz. Clients that connect again, as their libraries do by themselves, lose nothing.
+// AMQP_UPGRADE_FROM names the `amqp-gateway.js` of a release for the old gateways, as `.ci/long` does. Otherwise they
+// are this build too.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Connection } from "rabbitmq-client";
 import { afterAll, expect, it } from "vitest";

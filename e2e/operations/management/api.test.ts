@@ -1,4 +1,5 @@
-// RabbitMQ's HTTP API as tools use it: shapes, pages, errors, and operations. Two workers: one of them serves it for both.
+// RabbitMQ's HTTP API as tools use it: shapes, pages, errors, and operations. Two workers: one of them serves it for
+// both.
 
 import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -1,4 +1,5 @@
-// Debian's Chromium, without a window, on the page of a gateway. `AMQP_CLIENTS_REQUIRED=1` (as in CI) makes its absence an error.
+// Debian's Chromium, without a window, on the page of a gateway. `AMQP_CLIENTS_REQUIRED=1` (as in CI) makes its absence
+// an error.
 import { fileURLToPath } from "node:url";
 import axe from "axe-core";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
@@ -37,7 +38,10 @@ export async function openTab(page: Page, name: string): Promise<void> {
   await page.getByRole("navigation", { name: "Tabs" }).getByRole("link", { name }).click();
 }
 
-/** Values by their labels. `+Label` first adds that key. An object holds the entries to add with the button of that name. */
+/**
+ * Values by their labels. `+Label` first adds that key. An object holds the entries to add with the button of that
+ * name.
+ */
 export type Fields = Readonly<Record<string, string | boolean | Readonly<Record<string, string | number>>>>;
 
 export async function fill(form: Locator, fields: Fields): Promise<void> {

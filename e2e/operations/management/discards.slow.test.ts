@@ -1,4 +1,5 @@
-// Provokes each way of discarding a message, and each way of returning one, through two gateways in the virtual host `shop`.
+// Provokes each way of discarding a message, and each way of returning one, through two gateways in the virtual host
+// `shop`.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ServiceBusClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";

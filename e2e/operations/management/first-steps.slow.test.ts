@@ -1,4 +1,5 @@
-// A new user in a real browser: connects with the page's strings, sends a message, and finds the ones that were lost or that loop.
+// A new user in a real browser: connects with the page's strings, sends a message, and finds the ones that were lost or
+// that loop.
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -14,7 +14,9 @@ const BATCH_MESSAGES = 1_000;
 
 const bodyOf = (order: number): Buffer => Buffer.from(`{"order":"B-${order}","price":1}`);
 
-/** Only the poison message really dies: the others are published as dead letters, which takes a fraction of the time. */
+/**
+ * Only the poison message really dies: the others are published as dead letters, which takes a fraction of the time.
+ */
 async function fill(
   publish: (order: number, isLast: boolean) => Promise<unknown> | undefined,
   die: () => Promise<void>,

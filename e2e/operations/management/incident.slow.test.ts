@@ -1,4 +1,5 @@
-// An operator fixes an incident in a real browser: finds a poison message, reads why it died, repairs it and sends it back.
+// An operator fixes an incident in a real browser: finds a poison message, reads why it died, repairs it and sends it
+// back.
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
 import { readFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";

@@ -1,4 +1,5 @@
-// The page in a real browser: what each view shows, by keyboard, in light and dark, and what names and other sites can do to it.
+// The page in a real browser: what each view shows, by keyboard, in light and dark, and what names and other sites can
+// do to it.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -349,7 +349,8 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     for (const queue of queues) expect(await idsHere(queue)).toEqual(numbers(600));
   });
 
-  // With the latency, clearing the 500 returned messages one by one outlasts the 30 seconds after which a failure is final.
+  // With the latency, clearing the 500 returned messages one by one outlasts the 30 seconds after which a failure is
+  // final.
   it.for([
     ["cancel", "003c001e", 0],
     ["ack", "003c0050", 15],

@@ -1,4 +1,5 @@
-// Causes each trouble on two gateways and three NATS servers. Stalled queues take 30 seconds, and are in alarms.slow.test.ts.
+// Causes each trouble on two gateways and three NATS servers. Stalled queues take 30 seconds, and are in
+// alarms.slow.test.ts.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";

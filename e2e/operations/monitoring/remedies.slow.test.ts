@@ -1,5 +1,5 @@
-// Causes each trouble among innocent queues in the virtual host `shop`, and applies the printed remedy to the objects that it names.
-// The first gateway leads and judges. Clients and the operator use the second one.
+// Causes each trouble among innocent queues in the virtual host `shop`, and applies the printed remedy to the objects
+// that it names. The first gateway leads and judges. Clients and the operator use the second one.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
@@ -125,8 +125,9 @@ const troubles = async (): Promise<readonly Trouble[]> => (await http.get("statu
 const ended = (): Promise<void> => expect.poll(troubles, POLL).toEqual([]);
 
 /**
- * Waits until there is one trouble of that kind, and none names an innocent queue or client. An idle queue must not be named meanwhile
- * either. A healthy worker may be, because a busy machine can stop it for the two seconds that make it a hung one.
+ * Waits until there is one trouble of that kind, and none names an innocent queue or client. An idle queue must not be
+ * named meanwhile either. A healthy worker may be, because a busy machine can stop it for the two seconds that make it
+ * a hung one.
  */
 function reported(kind: string, printed: RegExp): Promise<Trouble> {
   return until(async () => {

@@ -1,4 +1,5 @@
-// The commands of docs/operators/runbook.md, run as they stand there: each answers for a gateway with a waiting message and a dead letter.
+// The commands of docs/operators/runbook.md, run as they stand there: each answers for a gateway with a waiting message
+// and a dead letter.
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";

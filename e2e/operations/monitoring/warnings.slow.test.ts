@@ -1,4 +1,5 @@
-// What the rules for applications need from real gateways, and muting. The rules themselves are in packages/admin/test/stories.
+// What the rules for applications need from real gateways, and muting. The rules themselves are in
+// packages/admin/test/stories.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, connect } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";

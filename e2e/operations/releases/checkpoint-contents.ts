@@ -1,4 +1,7 @@
-/** The third data directory of a release: a quorum queue with checkpoints, a former time to live, and an entity's last use. */
+/**
+ * The third data directory of a release: a quorum queue with checkpoints, a former time to live, and an entity's last
+ * use.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ServiceBusClient } from "@azure/service-bus";

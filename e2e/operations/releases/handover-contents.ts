@@ -1,4 +1,7 @@
-/** The fourth data directory of a release: mutes, and the Service Bus lock and waiting dead letters that a stopping gateway hands over. */
+/**
+ * The fourth data directory of a release: mutes, and the Service Bus lock and waiting dead letters that a stopping
+ * gateway hands over.
+ */
 import { ok } from "node:assert/strict";
 import { ServiceBusClient } from "@azure/service-bus";
 import { jetstreamManager } from "@nats-io/jetstream";

@@ -1,4 +1,6 @@
-/** The fifth data directory of a release: an outlet, an inlet, shovels for calls in both directions, and a pattern mute. */
+/**
+ * The fifth data directory of a release: an outlet, an inlet, shovels for calls in both directions, and a pattern mute.
+ */
 import { ok } from "node:assert/strict";
 import { jetstream } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";

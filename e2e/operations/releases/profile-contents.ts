@@ -1,4 +1,7 @@
-/** The second data directory of a release, and its backup: the RabbitMQ profile, users, and a virtual host with its own stream. */
+/**
+ * The second data directory of a release, and its backup: the RabbitMQ profile, users, and a virtual host with its own
+ * stream.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqp from "amqplib";

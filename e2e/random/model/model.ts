@@ -84,7 +84,9 @@ export class Model {
     );
   }
 
-  /** One copy for each queue that takes it, however many of its bindings match; the default exchange is by queue name. */
+  /**
+   * One copy for each queue that takes it, however many of its bindings match; the default exchange is by queue name.
+   */
   publish(exchange: string, key: string): Message {
     const message = { id: this.#published++, exchange, key };
     for (const queue of this.#queues.values()) {

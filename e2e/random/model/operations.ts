@@ -1,6 +1,6 @@
 // What the model test does to a broker: random operations from a seed, their spelling in a report, and the search for a
-// shorter failing history. An operation means something in every state (it is skipped where its queue or exchange is not
-// there), so any part of a history is a history: that is what makes shrinking simple.
+// shorter failing history. An operation means something in every state (it is skipped where its queue or exchange is
+// not there), so any part of a history is a history: that is what makes shrinking simple.
 import * as fc from "fast-check";
 import type { Kind, Model } from "./model.ts";
 

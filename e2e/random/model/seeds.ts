@@ -1,5 +1,5 @@
-// One history of a seed on the broker under test and on the model. AMQP_MODEL_STEPS makes it longer. A difference is reported
-// with the shortest history that shows it.
+// One history of a seed on the broker under test and on the model. AMQP_MODEL_STEPS makes it longer. A difference is
+// reported with the shortest history that shows it.
 import { expect } from "vitest";
 import { PATIENCE } from "../../harness/patience.ts";
 import { isReference } from "../../harness/reference.ts";

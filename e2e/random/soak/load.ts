@@ -1,5 +1,5 @@
-// The soak's clients: a steady stream through a durable queue, RPC over exclusive reply queues, subscribers that come and
-// go with auto-delete queues and bindings, and connections that open and end in every way.
+// The soak's clients: a steady stream through a durable queue, RPC over exclusive reply queues, subscribers that come
+// and go with auto-delete queues and bindings, and connections that open and end in every way.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FieldsInput, FieldsOf, MethodName } from "@amqp/codec";
 import type { Random } from "../../harness/random.ts";

@@ -31,9 +31,9 @@ export interface SoakResult {
 const FIRST = 5_000;
 const SETTLED = 30_000;
 /**
- * An engine with room lets its heap grow five times what it holds before it looks (measured: 84 MiB, of which 18 stayed when
- * it was told to): that hides a leak for hours, and in half an hour looks like one. With little room what grows is what is
- * kept. Go's collector waits until the heap is twice what was kept: here, until it is a fifth more.
+ * An engine with room lets its heap grow five times what it holds before it looks (measured: 84 MiB, of which 18 stayed
+ * when it was told to): that hides a leak for hours, and in half an hour looks like one. With little room what grows is
+ * what is kept. Go's collector waits until the heap is twice what was kept: here, until it is a fifth more.
  */
 const SMALL_HEAP = "--max-old-space-size=64 --max-semi-space-size=2";
 const SMALL_GO_HEAP = { GOGC: "20" };
@@ -100,7 +100,9 @@ export async function soak({ seed, seconds, gateways = 2, tell }: SoakOptions): 
   }
 }
 
-/** The laws of a soak that are broken, in words. `bound` is what a process may grow by, MiB a minute, after warming up. */
+/**
+ * The laws of a soak that are broken, in words. `bound` is what a process may grow by, MiB a minute, after warming up.
+ */
 export function judge({ work, memory, before, after, end }: SoakResult, bound: number): string[] {
   const wrong = [...work.troubles];
   if (before.messages > 0 || after.messages > 0 || end.messages > 0) {

@@ -93,7 +93,10 @@ async function drainQueue(world: World, random: Random, natsClient: NatsClient, 
   return isOpen;
 }
 
-/** Of a queue without a consumer. Only its owner knows the deliveries of a failed gateway, so these count until they must have returned. */
+/**
+ * Of a queue without a consumer. Only its owner knows the deliveries of a failed gateway, so these count until they
+ * must have returned.
+ */
 async function countOf(
   { history }: World,
   peer: Peer,
@@ -107,13 +110,18 @@ async function countOf(
   };
 }
 
-/** A consumer's own numbers can lag the stream after a partition, whereas a passive declare asks the stream's leader. */
+/**
+ * A consumer's own numbers can lag the stream after a partition, whereas a passive declare asks the stream's leader.
+ */
 async function isCountedEmpty(peer: Peer, queue: string): Promise<boolean> {
   const answer = await peer.ask(1, "queue.declare", { queue, passive: true });
   return answer.kind === "ok" && answer.fields.messageCount === 0;
 }
 
-/** Of a queue's consumer and its priority levels. They are read by name, because a list omits consumers while others are deleted. */
+/**
+ * Of a queue's consumer and its priority levels. They are read by name, because a list omits consumers while others are
+ * deleted.
+ */
 async function backlogOf(
   world: World,
   { manager, streamName }: NatsClient,
@@ -164,7 +172,10 @@ export async function deleteAll(
   }
 }
 
-/** A consumer whose record the bucket has lost keeps its messages. As an operator would, deletes those that the log names. */
+/**
+ * A consumer whose record the bucket has lost keeps its messages. As an operator would, deletes those that the log
+ * names.
+ */
 async function deleteReported(world: World, natsClient: NatsClient, processes: Processes): Promise<void> {
   const warnings = processes.logs().filter(({ text }) => text.includes("its queue has no record"));
   const reported = warnings

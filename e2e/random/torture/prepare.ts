@@ -1,4 +1,5 @@
-// Declares a run's topology and fills its parked queues: at the start, and again after a storage fault, as applications do.
+// Declares a run's topology and fills its parked queues: at the start, and again after a storage fault, as applications
+// do.
 import { setTimeout as sleep } from "node:timers/promises";
 import { now, type Operation, type Publish } from "../../harness/laws/history.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";

@@ -1,5 +1,5 @@
-// Under the RabbitMQ profile some bindings lead through an exchange of the queue's own, as in MassTransit. The history records them
-// as bindings of the queue, so every law applies: a lost, stray or second copy breaks one.
+// Under the RabbitMQ profile some bindings lead through an exchange of the queue's own, as in MassTransit. The history
+// records them as bindings of the queue, so every law applies: a lost, stray or second copy breaks one.
 
 import type { Operation } from "../../harness/laws/history.ts";
 import type { Answer, Peer } from "./actors/peer.ts";

@@ -134,8 +134,8 @@ export async function torture(options: TortureOptions): Promise<TortureResult> {
 }
 
 /**
- * Compacts the stream around the parked backlogs while reply queues come and go. The leader pauses in proportion to the duration
- * of a compaction, so under the full load it compacts only about twice a minute.
+ * Compacts the stream around the parked backlogs while reply queues come and go. The leader pauses in proportion to the
+ * duration of a compaction, so under the full load it compacts only about twice a minute.
  */
 async function churnAlone(world: World, random: (name: string) => Random, seconds: number): Promise<void> {
   const { parkedQueues, replyClients } = world.setup;

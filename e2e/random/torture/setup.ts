@@ -1,5 +1,5 @@
-// The setup of a torture run, drawn from its seed. To add a feature, add a dimension here and read it where the feature is used.
-// Each dimension has its own random stream, so a new one does not change the other values of any seed.
+// The setup of a torture run, drawn from its seed. To add a feature, add a dimension here and read it where the feature
+// is used. Each dimension has its own random stream, so a new one does not change the other values of any seed.
 
 import { randomOf } from "../../harness/random.ts";
 import { DAMAGES } from "../../harness/storage-faults.ts";
@@ -26,7 +26,10 @@ const STORAGE_DIMENSIONS = {
   ownStream: [true, false],
 } as const;
 
-/** Queues whose backlog waits until the end. JetStream lists consumers in pages of 256, and their names in pages of 1,024. */
+/**
+ * Queues whose backlog waits until the end. JetStream lists consumers in pages of 256, and their names in pages of
+ * 1,024.
+ */
 const PARKED_QUEUES = [0, 0, 230, 300, 500, 1_000, 1_100] as const;
 
 export const DIMENSIONS = {

@@ -1,5 +1,5 @@
-// All torture runs, one at a time: their clients do not slow down with the broker, so two runs at once starve each other.
-// AMQP_TORTURE_SEED is added to every seed, and AMQP_TORTURE_SECONDS replaces the durations.
+// All torture runs, one at a time: their clients do not slow down with the broker, so two runs at once starve each
+// other. AMQP_TORTURE_SEED is added to every seed, and AMQP_TORTURE_SECONDS replaces the durations.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";

@@ -18,7 +18,9 @@ export const LASTING_QUEUES: readonly string[] = ["lasting-0", "lasting-1", "las
 export const CHURNED_QUEUES: readonly string[] = ["churned-0", "churned-1", "churned-2"];
 /** What the consumers with acknowledgement read. */
 export const CONSUMED_QUEUES: readonly string[] = [...LASTING_QUEUES, ...CHURNED_QUEUES];
-/** Read without acknowledgement only, by consumers that leave in order: nothing of it may be lost but with a gateway. */
+/**
+ * Read without acknowledgement only, by consumers that leave in order: nothing of it may be lost but with a gateway.
+ */
 export const QUICK_QUEUE = "quick-0";
 /** What the consumers without acknowledgement read. */
 export const NO_ACK_QUEUES: readonly string[] = [QUICK_QUEUE, "lasting-2", "churned-2"];
@@ -69,9 +71,14 @@ interface Asked {
   readonly asker?: string;
 }
 
-/** A question that takes longer than this is a complaint: a leader's crash stalls the topology for ten seconds at most. */
+/**
+ * A question that takes longer than this is a complaint: a leader's crash stalls the topology for ten seconds at most.
+ */
 export const PATIENCE = 45_000;
-/** On three servers each kill is an election of up to nine seconds, and may come while a verb tries again after the last. */
+/**
+ * On three servers each kill is an election of up to nine seconds, and may come while a verb tries again after the
+ * last.
+ */
 export const PATIENCE_OF_THREE = 120_000;
 
 export class World {
@@ -87,7 +94,10 @@ export class World {
   readonly namespace: Namespace;
   /** Queues whose backlog waits until the end. Their names sort after those of reply queues. */
   readonly parked: readonly string[];
-  /** Parked queues that are declared just before a storage fault, so that their bindings begin in the part that it undoes. */
+  /**
+   * Parked queues that are declared just before a storage fault, so that their bindings begin in the part that it
+   * undoes.
+   */
   readonly late: readonly string[];
   readonly #patience: number;
 
@@ -135,7 +145,9 @@ export class World {
     await sleep(milliseconds, undefined, { signal: this.stopping.signal }).catch(() => sleep(1));
   }
 
-  /** A connection to a gateway, a random one unless one is named; tries until one answers, undefined where all is over. */
+  /**
+   * A connection to a gateway, a random one unless one is named; tries until one answers, undefined where all is over.
+   */
   async connect(random: Random, listener: PeerListener, named?: number): Promise<Peer | undefined> {
     for (let tries = 0; tries < 600; tries++) {
       const gateway = tries === 0 && named !== undefined ? named : random.integer(0, this.gateways - 1);

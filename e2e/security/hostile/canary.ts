@@ -67,8 +67,8 @@ export async function startCanary(at: { readonly host: string; readonly port: nu
 }
 
 /**
- * For the tests of a file or group that attack this gateway: a canary beside them is not harmed. Another one, at a gateway that
- * nobody attacks, says how slow the machine is by itself.
+ * For the tests of a file or group that attack this gateway: a canary beside them is not harmed. Another one, at a
+ * gateway that nobody attacks, says how slow the machine is by itself.
  */
 export function keepUnharmed(attacked: () => Gateway): void {
   let canaries: readonly Canary[] = [];

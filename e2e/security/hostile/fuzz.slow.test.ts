@@ -1,6 +1,6 @@
-// Valid conversations with a few octets changed, dropped, doubled or cut, in pieces of any size: the gateway answers with
-// a proper close or waits, hangs up in the end, and never breaks. Seeded: AMQP_FUZZ_SEED repeats one, AMQP_FUZZ_SECONDS
-// makes it longer than CI's 15.
+// Valid conversations with a few octets changed, dropped, doubled or cut, in pieces of any size: the gateway answers
+// with a proper close or waits, hangs up in the end, and never breaks. Seeded: AMQP_FUZZ_SEED repeats one,
+// AMQP_FUZZ_SECONDS makes it longer than CI's 15.
 import { connect } from "node:net";
 import {
   type ByteSink,
@@ -135,7 +135,10 @@ const attack = fc.record({
   reset: fc.boolean(),
 });
 
-/** Writes it in pieces and hangs up after a silence; what came back must be frames, whole ones, but for the first header. */
+/**
+ * Writes it in pieces and hangs up after a silence; what came back must be frames, whole ones, but for the first
+ * header.
+ */
 async function run(port: number, octets: Buffer, piece: number, reset: boolean, silence = 60): Promise<Buffer> {
   const socket = connect(port, "127.0.0.1");
   socket.setNoDelay(true);

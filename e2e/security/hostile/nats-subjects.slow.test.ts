@@ -1,5 +1,5 @@
-// Sends malformed messages to every subscription that two working gateways have, as NATS lists them: arbitrary bytes, arbitrary
-// JSON, and the gateways' own messages with one value replaced. AMQP_PROPERTY_SEED changes them.
+// Sends malformed messages to every subscription that two working gateways have, as NATS lists them: arbitrary bytes,
+// arbitrary JSON, and the gateways' own messages with one value replaced. AMQP_PROPERTY_SEED changes them.
 import type { Msg, MsgHdrs } from "@nats-io/nats-core";
 import { connect as connectNats } from "@nats-io/transport-node";
 import fc from "fast-check";
@@ -44,7 +44,10 @@ function damage(message: Msg, place: number, replacement: unknown): string | Uin
   }
 }
 
-/** Uses a queue, direct reply-to and a Service Bus queue of that name across both gateways, and leaves the consumers open. */
+/**
+ * Uses a queue, direct reply-to and a Service Bus queue of that name across both gateways, and leaves the consumers
+ * open.
+ */
 async function work(one: Gateway, other: Gateway, name: string): Promise<void> {
   const [server, caller] = [
     await channelOf(await login(one.port, GUEST)),

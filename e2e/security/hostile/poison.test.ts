@@ -1,4 +1,5 @@
-// Messages that are stored and then cannot be handed on as they are: what they cost is their own, and no other client's.
+// Messages that are stored and then cannot be handed on as they are: what they cost is their own, and no other
+// client's.
 import { once } from "node:events";
 import type { Message } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";

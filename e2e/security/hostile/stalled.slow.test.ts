@@ -1,6 +1,6 @@
 // Peers that do not read, hardly write, or ask for far too much: what waits for them stays on NATS or in their own
-// socket, the gateway's memory stays flat, and other connections do not notice. AMQP_HOSTILE_MIB makes it as large as one
-// likes.
+// socket, the gateway's memory stays flat, and other connections do not notice. AMQP_HOSTILE_MIB makes it as large as
+// one likes.
 import { connect, type Socket } from "node:net";
 import { PROTOCOL_HEADER } from "@amqp/codec";
 import { encodeFrame, encodeProtocolHeader, type PerformativeInput } from "@amqp/codec10";
@@ -232,8 +232,8 @@ describe("too much of something", () => {
   });
 
   it("as 10,000 consumers of one queue makes the last of them no dearer than the first, whatever their prefetch", async () => {
-    // Processor time: what else the machine does is not in it. Of three thousands each, the cheapest: the others may have
-    // paid for collecting garbage.
+    // Processor time: what else the machine does is not in it. Of three thousands each, the cheapest: the others may
+    // have paid for collecting garbage.
     const consume = async (prefetchCount: number): Promise<{ first: number; last: number }> => {
       const socket = await AmqpSocket.open(at);
       await socket.channel(1);

@@ -1,4 +1,5 @@
-// RabbitMQ's default user over several starts: its edits, its deletion, and the record that an earlier release has left.
+// RabbitMQ's default user over several starts: its edits, its deletion, and the record that an earlier release has
+// left.
 import { readFileSync } from "node:fs";
 import { connect, credentials } from "amqplib";
 import { expect, it } from "vitest";

@@ -113,7 +113,10 @@ export function definitionsOf(name: string): object {
   };
 }
 
-/** Makes `etc` the /etc/rabbitmq of an image whose 10-defaults.conf is `defaults`, and returns the container's variables. */
+/**
+ * Makes `etc` the /etc/rabbitmq of an image whose 10-defaults.conf is `defaults`, and returns the container's
+ * variables.
+ */
 export function mount(start: Start, etc: string, defaults: string): Record<string, string> {
   const { file, hidesDefaults } = MOUNTS[start.mount];
   rmSync(etc, { recursive: true, force: true });

@@ -1,5 +1,5 @@
-// Records in histories.json the remote logins of a real RabbitMQ after each step of 30 histories. It needs `.ci/clients`, root on
-// Linux, and about twenty minutes:
+// Records in histories.json the remote logins of a real RabbitMQ after each step of 30 histories. It needs
+// `.ci/clients`, root on Linux, and about twenty minutes:
 //
 //     node e2e/security/logins/record-histories.ts
 import { execFile } from "node:child_process";

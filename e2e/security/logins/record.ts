@@ -1,4 +1,5 @@
-// Records in rabbitmq.json who can log in to a real RabbitMQ. It needs `.ci/clients`, root on Linux, and about ten minutes:
+// Records in rabbitmq.json who can log in to a real RabbitMQ. It needs `.ci/clients`, root on Linux, and about ten
+// minutes:
 //
 //     node e2e/security/logins/record.ts
 import { execFileSync } from "node:child_process";

@@ -10,7 +10,9 @@ import { connect10, openReceiver, openSender, send } from "../../harness/rhea/se
 
 let request: Awaited<ReturnType<typeof openManagement>>;
 
-/** rhea reads the two-byte booleans of the RabbitMQ profile as numbers, and RabbitMQ's JavaScript client expects those. */
+/**
+ * rhea reads the two-byte booleans of the RabbitMQ profile as numbers, and RabbitMQ's JavaScript client expects those.
+ */
 const [YES, NO] = hasProfile() ? [1, 0] : [true, false];
 
 describe("management", () => {

@@ -60,7 +60,8 @@ it.each([0, 1])("1.0 on gateway %i: released messages keep their order and their
   expect(messages.filter((message) => (message.delivery_count ?? 0) > 0)).toEqual([]);
 });
 
-// Qpid JMS releases its prefetched messages after a rollback, or before it if the consumer is closed first, as Spring's listener does.
+// Qpid JMS releases its prefetched messages after a rollback, or before it if the consumer is closed first, as Spring's
+// listener does.
 it.each([
   [0, "before"],
   [0, "after"],

@@ -1,4 +1,5 @@
-// What RabbitMQ's monitors, tools and client suites expect beside messages: limits, timeouts, fields, routes and definitions.
+// What RabbitMQ's monitors, tools and client suites expect beside messages: limits, timeouts, fields, routes and
+// definitions.
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { hostname } from "node:os";

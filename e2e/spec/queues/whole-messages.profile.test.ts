@@ -1,5 +1,5 @@
-// Whole messages, as each protocol's consumer gets them from each type of queue. whole-messages.txt holds the answers of
-// RabbitMQ 4.3, which a run with AMQP_REFERENCE_URL and --update writes.
+// Whole messages, as each protocol's consumer gets them from each type of queue. whole-messages.txt holds the answers
+// of RabbitMQ 4.3, which a run with AMQP_REFERENCE_URL and --update writes.
 import { elements, Message, type Value } from "@amqp/codec10";
 import type { ConfirmChannel, ConsumeMessage } from "amqplib";
 import rhea from "rhea";
@@ -28,8 +28,8 @@ type Fields = Record<string, unknown>;
 /** Fields that releases of the gateway have sent, and RabbitMQ does not. */
 const KEPT = /^(annotation (x-death|x-opt-header-CC)|header x-cc)$/;
 /**
- * The gateway's dead letters follow RabbitMQ's documentation: they lose their time to live, and their further keys when they get
- * another one. They are not flagged as redelivered. RabbitMQ 4.3 does otherwise for some types of queue.
+ * The gateway's dead letters follow RabbitMQ's documentation: they lose their time to live, and their further keys when
+ * they get another one. They are not flagged as redelivered. RabbitMQ 4.3 does otherwise for some types of queue.
  */
 const OF_DEAD_LETTERS = /^(redelivered|hasTtl|expiration|header CC|annotation x-cc)$/;
 

@@ -1,4 +1,5 @@
-// A topic takes what AMQP 0-9-1 publishes to the exchange of its name, on any gateway, and gives it to subscriptions by their rules.
+// A topic takes what AMQP 0-9-1 publishes to the exchange of its name, on any gateway, and gives it to subscriptions by
+// their rules.
 import type { ServiceBusReceivedMessage, ServiceBusReceiverOptions } from "@azure/service-bus";
 import { type ConfirmChannel, connect as dial, type Options } from "amqplib";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";

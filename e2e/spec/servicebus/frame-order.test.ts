@@ -1,5 +1,6 @@
-// The frames of Microsoft's .NET and Java SDKs in their order, sent by our own client: the coordinator and the declare come before
-// $cbs, and receivers settle second. For cross-entity transactions all links share the coordinator's session.
+// The frames of Microsoft's .NET and Java SDKs in their order, sent by our own client: the coordinator and the declare
+// come before $cbs, and receivers settle second. For cross-entity transactions all links share the coordinator's
+// session.
 import { randomUUID } from "node:crypto";
 import { arrayOf, encodeMessage, fields, lookup, typed, type Value } from "@amqp/codec10";
 import { type CreateQueueOptions, ServiceBusAdministrationClient } from "@azure/service-bus";

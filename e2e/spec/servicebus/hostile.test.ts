@@ -130,7 +130,8 @@ describe("$management", () => {
       await client.request("asked/$management", each);
       statuses.push(statusOf(await client.take(answers)).statusCode);
     }
-    // Only a peek from a whole sequence number is valid, and the queue is empty. A duplicate's number, 0, can be cancelled.
+    // Only a peek from a whole sequence number is valid, and the queue is empty. A duplicate's number, 0, can be
+    // cancelled.
     expect(statuses).toEqual(
       numbers.flatMap((number) => [400, Number.isSafeInteger(number) ? 204 : 400, number === 0 ? 200 : 400, 400]),
     );

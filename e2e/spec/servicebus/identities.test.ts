@@ -1,4 +1,5 @@
-// @azure/service-bus, unchanged, with tokens of an identity provider as Microsoft Entra is one: over TLS, since it takes no other way.
+// @azure/service-bus, unchanged, with tokens of an identity provider as Microsoft Entra is one: over TLS, since it
+// takes no other way.
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

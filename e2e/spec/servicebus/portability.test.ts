@@ -1,5 +1,5 @@
-// Cases in which frameworks and the SDK for .NET depend on Azure's behavior. The frames that the SDK for JavaScript cannot send come
-// from our own client.
+// Cases in which frameworks and the SDK for .NET depend on Azure's behavior. The frames that the SDK for JavaScript
+// cannot send come from our own client.
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage, fields, typed } from "@amqp/codec10";
 import {

@@ -1,5 +1,5 @@
-// Property values keep their type and meaning in filters, actions, the rule manager, the administration API and Config.json. Each value
-// is given in the bytes that Microsoft's SDKs write.
+// Property values keep their type and meaning in filters, actions, the rule manager, the administration API and
+// Config.json. Each value is given in the bytes that Microsoft's SDKs write.
 import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

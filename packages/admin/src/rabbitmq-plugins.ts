@@ -1,7 +1,12 @@
-/** What the gateway has of RabbitMQ's plugins and SASL mechanisms. The settings, `rabbitmq-plugins`, `migrate` and the manual read this. */
+/**
+ * What the gateway has of RabbitMQ's plugins and SASL mechanisms. The settings, `rabbitmq-plugins`, `migrate` and the
+ * manual read this.
+ */
 
 export interface PluginRow {
-  /** Without `rabbitmq_`. A name also stands for those that continue it after a `_`. The first row that matches counts. */
+  /**
+   * Without `rabbitmq_`. A name also stands for those that continue it after a `_`. The first row that matches counts.
+   */
   readonly names: readonly string[];
   /** The gateway has their function, or does not need it. */
   readonly isBuiltIn: boolean;

@@ -1,4 +1,5 @@
-// A backup is whole or fails, and a restore is whole or leaves nothing. The races are forced between two requests to a real nats-server.
+// A backup is whole or fails, and a restore is whole or leaves nothing. The races are forced between two requests to a
+// real nats-server.
 
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -176,7 +177,8 @@ describe("a restore", () => {
     const follower = { current: true, lag: undefined };
     const whole = { leader: "a", replicas: [follower, follower] };
     const lagging = { leader: "a", replicas: [follower, { current: true, lag: 1 }] };
-    // One server stores the stream. Each pause brings the next report on the replicas of the stream and of its consumer.
+    // One server stores the stream. Each pause brings the next report on the replicas of the stream and of its
+    // consumer.
     const reports = [
       [whole, whole],
       [lagging, whole],

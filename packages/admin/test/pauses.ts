@@ -1,7 +1,10 @@
 import { syncBuiltinESMExports } from "node:module";
 import { onTestFinished, vi } from "vitest";
 
-/** Runs `instead` in place of each pause of these lengths, until the test ends. Fake timers do not reach `node:timers/promises`. */
+/**
+ * Runs `instead` in place of each pause of these lengths, until the test ends. Fake timers do not reach
+ * `node:timers/promises`.
+ */
 export function skipPauses(lengthsMs: readonly number[], instead?: (lengthMs: number) => unknown): void {
   const timers = process.getBuiltinModule("node:timers/promises");
   const { setTimeout: sleep } = timers;

@@ -1,4 +1,5 @@
-// A shovel acknowledges a message only after its confirm, and does not let a delivery limit drop one that it could not store.
+// A shovel acknowledges a message only after its confirm, and does not let a delivery limit drop one that it could not
+// store.
 
 import { until } from "@amqp/harness/patience.ts";
 import type { OutgoingMessage } from "@amqp/protocols";

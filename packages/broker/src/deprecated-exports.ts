@@ -1,4 +1,7 @@
-/** Names that only the gateway needs, and that stay at the package's root because a release exported them, or a signature with them. */
+/**
+ * Names that only the gateway needs, and that stay at the package's root because a release exported them, or a
+ * signature with them.
+ */
 export {
   /** @deprecated Internal to the gateway. */
   type AdministeredEntity,

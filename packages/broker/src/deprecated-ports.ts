@@ -1,4 +1,7 @@
-/** The released forms of three ports. Members that were optional in a release stay so here, so that users' mocks compile. */
+/**
+ * The released forms of three ports. Members that were optional in a release stay so here, so that users' mocks
+ * compile.
+ */
 import type { Inspector as CompleteInspector, VirtualHost as CompleteVirtualHost } from "@amqp/core/ports";
 import type { Services as CompleteServices } from "@amqp/protocols";
 

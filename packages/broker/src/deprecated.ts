@@ -1,8 +1,8 @@
 /**
  * Names and call forms from earlier releases, translated to the current ones.
  *
- * Deprecated keys of constants are not enumerable. Listings omit them, and a copy such as `{ ...DEFAULT_LIMITS }` has one
- * only if the caller set it, so a deprecated key can take precedence.
+ * Deprecated keys of constants are not enumerable. Listings omit them, and a copy such as `{ ...DEFAULT_LIMITS }` has
+ * one only if the caller set it, so a deprecated key can take precedence.
  */
 
 import { REFUSALS as ACTIVE_REFUSALS, type RefusalName } from "@amqp/core/ports";

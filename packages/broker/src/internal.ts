@@ -1,6 +1,7 @@
 /**
- * `@amqp/broker/internal`: what the gateway needs beyond the public API. Any release may change or remove these names, so the
- * gateway depends on the broker of exactly its own version. The list of forwarded names is frozen: import any other name from its package.
+ * `@amqp/broker/internal`: what the gateway needs beyond the public API. Any release may change or remove these names,
+ * so the gateway depends on the broker of exactly its own version. The list of forwarded names is frozen: import any
+ * other name from its package.
  */
 
 export {

@@ -1,5 +1,6 @@
-// Gathers a message's body frames into few pieces, because a body sent one octet per frame would otherwise cost a hundred times
-// its size in views. Large payloads are kept without a copy, and consecutive small ones are copied together.
+// Gathers a message's body frames into few pieces, because a body sent one octet per frame would otherwise cost a
+// hundred times its size in views. Large payloads are kept without a copy, and consecutive small ones are copied
+// together.
 
 /** Payloads of fewer octets are copied together, larger ones kept by reference. */
 const MIN_UNCOPIED_BYTES = 2048;

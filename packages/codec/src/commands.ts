@@ -1,5 +1,6 @@
-// Assembles the frames of one channel into commands: a method alone, or a method with its content (AMQP 4.2.6). The broker has
-// one assembler per channel. It knows no socket or clock, and returns a peer's protocol error as a value with RabbitMQ's text.
+// Assembles the frames of one channel into commands: a method alone, or a method with its content (AMQP 4.2.6). The
+// broker has one assembler per channel. It knows no socket or clock, and returns a peer's protocol error as a value
+// with RabbitMQ's text.
 //
 //   idle ──method with content──► header ──header, size > 0──► body ──last body frame──► idle
 //   idle ──other method──► idle             └─size 0──► idle      └─discard()──► skip ──last body frame──► idle
@@ -73,7 +74,10 @@ const CONTENT_HEADER_SIZE = 12; // class, weight, body size; then property flags
 /** Longer methods are decoded each time. */
 const MAX_CACHED_METHOD_BYTES = 128;
 
-/** A channel's last method with content. A client publishes many messages in a row with the same names: these are decoded once. */
+/**
+ * A channel's last method with content. A client publishes many messages in a row with the same names: these are
+ * decoded once.
+ */
 class LastMethod {
   readonly #octets: Uint8Array = new Uint8Array(MAX_CACHED_METHOD_BYTES);
   #length = 0;
@@ -107,9 +111,9 @@ export class CommandAssembler {
   }
 
   /**
-   * Takes the channel's next frame. A method with a malformed payload, a frame out of its order (505), a malformed content
-   * header (501, 502) and too much of a body (501) are errors; after one the assembler is unusable, and the connection must be
-   * closed.
+   * Takes the channel's next frame. A method with a malformed payload, a frame out of its order (505), a malformed
+   * content header (501, 502) and too much of a body (501) are errors; after one the assembler is unusable, and the
+   * connection must be closed.
    */
   process(type: FrameType, payload: Uint8Array): Assembled {
     try {

@@ -7,9 +7,11 @@ import type { ContentMethodName, FieldsInput, MethodName } from "./types.ts";
 import { Writer } from "./writer.ts";
 
 /**
- * Returns the frames of an entry. A message gets its method, its content header and its body frames, so its `bodySize` is ignored.
+ * Returns the frames of an entry. A message gets its method, its content header and its body frames, so its `bodySize`
+ * is ignored.
  * @param maxFrameSize the size of body frames; the default is accepted on every connection
- * @throws the error of a "malformed" entry, a RangeError for a "truncated" one, and CodecError for a value that does not fit its field
+ * @throws the error of a "malformed" entry, a RangeError for a "truncated" one, and CodecError for a value that does
+ * not fit its field
  */
 export function encodeEntry(entry: TraceEntry, maxFrameSize: number = FRAME_MIN_SIZE): Buffer {
   // The compiler cannot see that each name comes with its own fields.

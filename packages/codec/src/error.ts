@@ -1,5 +1,5 @@
-// The only error that this package throws: for malformed input, or a value that cannot be encoded. The broker answers it with
-// connection.close, using its reply code and text.
+// The only error that this package throws: for malformed input, or a value that cannot be encoded. The broker answers
+// it with connection.close, using its reply code and text.
 import { ReplyCode } from "./constants.ts";
 
 /** The reply codes that a codec's error carries. */

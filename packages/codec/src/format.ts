@@ -1,5 +1,5 @@
-// Formats each entry of a trace as one line, for reading captures and test failures. Fields that may hold a credential (SASL
-// challenge and response, a new secret, table entries with a telling name) and bodies are never printed.
+// Formats each entry of a trace as one line, for reading captures and test failures. Fields that may hold a credential
+// (SASL challenge and response, a new secret, table entries with a telling name) and bodies are never printed.
 import type { Assembled } from "./commands.ts";
 import { METHODS, type MethodSpec } from "./methods.ts";
 import { decodeProperties, PROPERTIES, type Properties } from "./properties.ts";
@@ -23,7 +23,8 @@ const RESERVED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Formats an entry of a trace, or a result of `CommandAssembler`, as one line with the protocol's own names. A bit is named if it is set.
+ * Formats an entry of a trace, or a result of `CommandAssembler`, as one line with the protocol's own names. A bit is
+ * named if it is set.
  *
  * @example `ch=1 basic.publish exchange="" routing-key="hello" | 2 B content-type=text/plain`
  */

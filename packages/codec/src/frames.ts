@@ -1,6 +1,6 @@
-// Splits a byte stream into frames (AMQP 4.2.3), however the stream was cut into chunks. A payload inside one chunk is a view
-// on it. One that spans chunks is gathered in a buffer that grows with the received octets, so a false size allocates nothing
-// and no chunk is copied repeatedly.
+// Splits a byte stream into frames (AMQP 4.2.3), however the stream was cut into chunks. A payload inside one chunk is
+// a view on it. One that spans chunks is gathered in a buffer that grows with the received octets, so a false size
+// allocates nothing and no chunk is copied repeatedly.
 import { FRAME_END, FRAME_HEADER_SIZE, FRAME_OVERHEAD, FrameType, PROTOCOL_HEADER, ReplyCode } from "./constants.ts";
 import { CodecError, NoFrameError } from "./error.ts";
 
@@ -14,15 +14,16 @@ export interface FrameDecoderOptions {
 }
 
 const MIN_CAPACITY_BYTES = 256;
-// Two or three buffers for the largest usual frame (128 KiB) read in segments; memory stays in step with the received octets.
+// Two or three buffers for the largest usual frame (128 KiB) read in segments; memory stays in step with the received
+// octets.
 const GROWTH_FACTOR = 16;
 // Small frames that follow a large one in a chunk are copied, so that they do not keep the whole chunk in memory.
 const LARGE_FRAME_BYTES = 32 * 1024;
 const SMALL_FRAME_BYTES = 1024;
 
 /**
- * Splits chunks into frames. After an error, or an exception in the listener, the decoder is unusable and the connection must
- * be closed.
+ * Splits chunks into frames. After an error, or an exception in the listener, the decoder is unusable and the
+ * connection must be closed.
  */
 export class FrameDecoder {
   #maxFrameSize: number;
@@ -52,11 +53,11 @@ export class FrameDecoder {
   }
 
   /**
-   * Takes the next chunk and calls `onFrame` for every frame that it completes, in order. Returns whether a payload is a view
-   * on the chunk; if none is, the chunk's memory can be used again.
+   * Takes the next chunk and calls `onFrame` for every frame that it completes, in order. Returns whether a payload is
+   * a view on the chunk; if none is, the chunk's memory can be used again.
    *
-   * @throws CodecError 501 as soon as the seven header octets show a frame above the limit; NoFrameError where they show an
-   * unknown type, and where a frame does not end in the frame end octet.
+   * @throws CodecError 501 as soon as the seven header octets show a frame above the limit; NoFrameError where they
+   * show an unknown type, and where a frame does not end in the frame end octet.
    */
   push(chunk: Buffer, onFrame: FrameListener): boolean {
     let isViewed = false;
@@ -147,8 +148,8 @@ function requireFrameEnd(octet: number | undefined): void {
 const HEADER_0_9 = [65, 77, 81, 80, 1, 1, 0, 9];
 
 /**
- * Compares the first octets of a connection with the protocol header `AMQP 0 0 9 1`, or that of 0-9: "ok" once its eight
- * octets are there (more may follow), "need-more" while they may still come, "foreign" as soon as one differs.
+ * Compares the first octets of a connection with the protocol header `AMQP 0 0 9 1`, or that of 0-9: "ok" once its
+ * eight octets are there (more may follow), "need-more" while they may still come, "foreign" as soon as one differs.
  */
 export function parseProtocolHeader(octets: Uint8Array): "need-more" | "ok" | "foreign" {
   const head = octets.subarray(0, PROTOCOL_HEADER.length);

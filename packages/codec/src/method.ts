@@ -1,4 +1,5 @@
-// Decodes and encodes the payloads of method frames from the METHODS table. A new method is added to the table, never here.
+// Decodes and encodes the payloads of method frames from the METHODS table. A new method is added to the table, never
+// here.
 import { FRAME_END, FRAME_OVERHEAD, FrameType, ReplyCode } from "./constants.ts";
 import { CodecError } from "./error.ts";
 import { METHODS, type MethodSpec, type WireType } from "./methods.ts";
@@ -14,8 +15,8 @@ interface Row extends MethodSpec {
 }
 
 /**
- * Specialized readers for the methods sent with every message, with the table's field order and names. Tests check them against
- * the table-driven encoder.
+ * Specialized readers for the methods sent with every message, with the table's field order and names. Tests check them
+ * against the table-driven encoder.
  */
 const FAST_READERS: { readonly [N in MethodName]?: (reader: Reader) => FieldsOf<N> } = {
   "basic.publish": (reader) => {

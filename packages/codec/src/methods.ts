@@ -1,6 +1,6 @@
 // The table of every AMQP 0-9-1 method: its ids, who may send it, and its fields in wire order. The decoder and encoder
-// (method.ts) and the types (types.ts) derive from it, and the broker's class files are checked against it. It is only data, so
-// that a test can compare it with docs/spec/amqp-0-9-1.json.
+// (method.ts) and the types (types.ts) derive from it, and the broker's class files are checked against it. It is only
+// data, so that a test can compare it with docs/spec/amqp-0-9-1.json.
 /** The name of a wire type (AMQP 4.2.5). */
 export type WireType = "bit" | "octet" | "short" | "long" | "longlong" | "shortstr" | "longstr" | "table" | "timestamp";
 

@@ -1,5 +1,5 @@
-// A growing buffer that writes every primitive wire type with a range check: the counterpart of reader.ts. Growing moves the
-// octets, so output for a socket uses slab.ts instead.
+// A growing buffer that writes every primitive wire type with a range check: the counterpart of reader.ts. Growing
+// moves the octets, so output for a socket uses slab.ts instead.
 import { syntaxError } from "./error.ts";
 import { SHORTSTR_MAX } from "./shortstr.ts";
 

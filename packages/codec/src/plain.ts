@@ -1,5 +1,5 @@
-// Converts field tables to ordinary objects such as `{ "x-queue-type": "quorum" }` and back, with the natural type tags. The
-// conversion loses types, so the lossless form in table.ts must not depend on it.
+// Converts field tables to ordinary objects such as `{ "x-queue-type": "quorum" }` and back, with the natural type
+// tags. The conversion loses types, so the lossless form in table.ts must not depend on it.
 import { syntaxError } from "./error.ts";
 import { type FieldTable, type FieldValue, TABLE_DEPTH_MAX } from "./table.ts";
 

@@ -1,7 +1,8 @@
-// The 14 message properties: the property flags and property list of a content header, typed and lossless. The broker carries
-// these octets without decoding them (HIP §2.2) and looks at single ones: peekProperty skips to one, checkProperties refuses
-// malformed ones on arrival, before they could reach a consumer. Absent properties take no octets (AMQP 4.2.6.1). `basic` has
-// 14 properties, so the flags never continue: a set continuation bit (0) or the unused bit 1 is a CodecError 502.
+// The 14 message properties: the property flags and property list of a content header, typed and lossless. The broker
+// carries these octets without decoding them (HIP §2.2) and looks at single ones: peekProperty skips to one,
+// checkProperties refuses malformed ones on arrival, before they could reach a consumer. Absent properties take no
+// octets (AMQP 4.2.6.1). `basic` has 14 properties, so the flags never continue: a set continuation bit (0) or the
+// unused bit 1 is a CodecError 502.
 import { syntaxError } from "./error.ts";
 import { Octets } from "./octets.ts";
 import { Reader } from "./reader.ts";

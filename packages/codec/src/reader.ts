@@ -1,5 +1,5 @@
-// A cursor that reads every primitive wire type. All bounds are checked here, so a false length results in a CodecError, never
-// in a RangeError or a read past the end.
+// A cursor that reads every primitive wire type. All bounds are checked here, so a false length results in a
+// CodecError, never in a RangeError or a read past the end.
 import { syntaxError } from "./error.ts";
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

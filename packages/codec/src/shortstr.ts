@@ -1,5 +1,5 @@
-// Short strings outside of a method: UTF-8 of at most 255 octets after one octet of length (AMQP 4.2.5.3). The broker cuts
-// reply texts to fit and encodes names once that it writes with every delivery.
+// Short strings outside of a method: UTF-8 of at most 255 octets after one octet of length (AMQP 4.2.5.3). The broker
+// cuts reply texts to fit and encodes names once that it writes with every delivery.
 import { syntaxError } from "./error.ts";
 
 /** The longest shortstr, in octets of UTF-8. */

@@ -1,6 +1,6 @@
-// The output memory of a socket, flushed once per turn of the event loop. Octets that were handed over are never moved or
-// overwritten: the rest of a slab serves the next turn, and a full slab is left to the socket. Pieces of 2 KiB and more are
-// passed by reference, and smaller ones are copied.
+// The output memory of a socket, flushed once per turn of the event loop. Octets that were handed over are never moved
+// or overwritten: the rest of a slab serves the next turn, and a full slab is left to the socket. Pieces of 2 KiB and
+// more are passed by reference, and smaller ones are copied.
 import { syntaxError } from "./error.ts";
 import { SHORTSTR_MAX } from "./shortstr.ts";
 
@@ -62,7 +62,9 @@ export class Slab {
     }
   }
 
-  /** Writes all pending octets to the sink, corked if there are several pieces. Returns the result of the last `write`. */
+  /**
+   * Writes all pending octets to the sink, corked if there are several pieces. Returns the result of the last `write`.
+   */
   flush(sink: ByteSink): boolean {
     const length = this.bytesPending;
     if (length === 0) return true;

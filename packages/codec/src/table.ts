@@ -1,7 +1,7 @@
-// Field tables and arrays with every RabbitMQ type tag, lossless: a table is a list of entries in wire order, each value with
-// its type, so that octets → value → octets changes nothing. Methods and properties carry tables; plain.ts turns them into
-// ordinary objects. Nesting depth is limited here, before the stack or memory is spent (AMQP 4.2.5.5; tags as RabbitMQ's errata
-// has them).
+// Field tables and arrays with every RabbitMQ type tag, lossless: a table is a list of entries in wire order, each
+// value with its type, so that octets → value → octets changes nothing. Methods and properties carry tables; plain.ts
+// turns them into ordinary objects. Nesting depth is limited here, before the stack or memory is spent (AMQP 4.2.5.5;
+// tags as RabbitMQ's errata has them).
 import { syntaxError } from "./error.ts";
 import { Octets, toInt64 } from "./octets.ts";
 import { decodeUtf8, Reader } from "./reader.ts";

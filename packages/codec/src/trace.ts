@@ -1,5 +1,6 @@
-// Decodes a captured or live byte stream into commands, for debugging, tests and protocol tools; format.ts prints them. It covers a
-// whole connection (all channels, heartbeats, protocol header), and reports malformed input instead of throwing.
+// Decodes a captured or live byte stream into commands, for debugging, tests and protocol tools; format.ts prints them.
+// It covers a whole connection (all channels, heartbeats, protocol header), and reports malformed input instead of
+// throwing.
 import { CommandAssembler } from "./commands.ts";
 import { FRAME_OVERHEAD, FrameType, PROTOCOL_HEADER } from "./constants.ts";
 import { CodecError } from "./error.ts";
@@ -40,7 +41,9 @@ export type TraceEntry =
       readonly body: readonly Uint8Array[];
       readonly bodySize: number;
     })
-  /** Octets that are not AMQP. After a malformed frame (channel 0) the trace ends; a channel's error ends its command. */
+  /**
+   * Octets that are not AMQP. After a malformed frame (channel 0) the trace ends; a channel's error ends its command.
+   */
   | (TraceOrigin & { readonly kind: "malformed"; readonly error: CodecError })
   /** The stream ended inside a frame or a content: so many octets, or commands, were cut short. */
   | (TraceOrigin & { readonly kind: "truncated"; readonly octets: number });
@@ -48,23 +51,24 @@ export type TraceEntry =
 /** An entry with its place in the stream. */
 export type DecodedEntry = TraceEntry & {
   /**
-   * The number of bytes before it. For a message, that is the offset of its method frame. For a malformed command, it is the offset of
-   * the frame at which the error showed.
+   * The number of bytes before it. For a message, that is the offset of its method frame. For a malformed command, it
+   * is the offset of the frame at which the error showed.
    */
   readonly offset: number;
 };
 
 /**
- * Reads what one side of a live connection sends, from a Node.js stream or a web stream. It may start at a protocol header or at any frame.
- * Bad input gives the entries "malformed" and "truncated". If no further frame can be found, reading ends, which closes the stream.
+ * Reads what one side of a live connection sends, from a Node.js stream or a web stream. It may start at a protocol
+ * header or at any frame. Bad input gives the entries "malformed" and "truncated". If no further frame can be found,
+ * reading ends, which closes the stream.
  */
 export function readTrace(
   stream: AsyncIterable<Uint8Array>,
   options?: TraceOptions,
 ): AsyncGenerator<DecodedEntry, void, undefined>;
 /**
- * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any frame.
- * Bad input gives the entries "malformed" and "truncated".
+ * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any
+ * frame. Bad input gives the entries "malformed" and "truncated".
  */
 export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array>,

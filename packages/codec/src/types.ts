@@ -1,5 +1,5 @@
-// The types derived from the method table: names, fields, and which side may send which method. They are computed from METHODS,
-// so they cannot drift from the wire format.
+// The types derived from the method table: names, fields, and which side may send which method. They are computed from
+// METHODS, so they cannot drift from the wire format.
 import type { METHODS, Sender, WireType } from "./methods.ts";
 import type { FieldTable } from "./table.ts";
 

@@ -1,5 +1,5 @@
-// Writes a connection's frames into a slab, which is flushed to the socket once per turn of the event loop. The most frequent
-// methods have specialized encoders, and bodies are split into frames.
+// Writes a connection's frames into a slab, which is flushed to the socket once per turn of the event loop. The most
+// frequent methods have specialized encoders, and bodies are split into frames.
 import { BASIC_CLASS_ID, FRAME_END, FRAME_OVERHEAD, FrameType } from "./constants.ts";
 import { writeMethod } from "./method.ts";
 import { METHODS } from "./methods.ts";

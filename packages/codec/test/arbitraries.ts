@@ -66,7 +66,9 @@ function tables(name: fc.Arbitrary<string>, leaf: fc.Arbitrary<FieldValue>): fc.
 /** Any table that the wire can carry, repeated names included. */
 export const fieldTable: fc.Arbitrary<FieldTable> = tables(text(20), scalar);
 
-/** A table that amqplib can write: no tags but RabbitMQ's, text for longstrs, and names that an object keeps in order. */
+/**
+ * A table that amqplib can write: no tags but RabbitMQ's, text for longstrs, and names that an object keeps in order.
+ */
 export const amqplibTable: fc.Arbitrary<FieldTable> = tables(
   fc.tuple(fc.constantFrom("a", "x-", "é"), text(12)).map((parts) => parts.join("")),
   scalar.filter(

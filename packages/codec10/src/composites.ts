@@ -1,9 +1,11 @@
-// Described types as objects: a composite has its name as `type` and its fields in camel case. All of their TypeScript types
-// are derived from the rows of the table (types.ts), those that are read and those that are written.
+// Described types as objects: a composite has its name as `type` and its fields in camel case. All of their TypeScript
+// types are derived from the rows of the table (types.ts), those that are read and those that are written.
 import type { CompositeName, DESCRIBED, FieldRow, PROVIDERS, Provided } from "./types.ts";
 import type { Entries, Value } from "./values.ts";
 
-/** What a message-id or correlation-id may be (AMQP 3.2.11 to 3.2.14), and the signed integers that some clients send. */
+/**
+ * What a message-id or correlation-id may be (AMQP 3.2.11 to 3.2.14), and the signed integers that some clients send.
+ */
 export type MessageId =
   | string
   | Uint8Array

@@ -1,5 +1,5 @@
-// The one error that this package throws: for malformed input, or a value that cannot be encoded. Readers and writers throw it;
-// an engine puts its condition and message into the error of a close, end or detach.
+// The one error that this package throws: for malformed input, or a value that cannot be encoded. Readers and writers
+// throw it; an engine puts its condition and message into the error of a close, end or detach.
 
 /** The error conditions that a codec's error carries (AMQP 2.8.15, 2.8.16). */
 export type CodecErrorCondition =

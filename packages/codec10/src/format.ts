@@ -1,6 +1,6 @@
-// One line of text for each entry of a trace, frame or value, in the specification's own names. For people who read a capture.
-// Values that may hold a credential are never printed: SASL responses and challenges, message bodies (a claims-based token is
-// one), and entries of maps whose key names a token, password or authorization.
+// One line of text for each entry of a trace, frame or value, in the specification's own names. For people who read a
+// capture. Values that may hold a credential are never printed: SASL responses and challenges, message bodies (a
+// claims-based token is one), and entries of maps whose key names a token, password or authorization.
 import type { Performative } from "./composites.ts";
 import type { Frame } from "./frames.ts";
 import { Message } from "./message.ts";

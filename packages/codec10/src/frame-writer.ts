@@ -1,6 +1,6 @@
-// Writes a connection's frames, which the engine takes once per turn of the event loop. Any performative can be written from
-// the table; transfer, flow and disposition also have specialized encoders that allocate no object per frame. A large payload
-// is passed by reference.
+// Writes a connection's frames, which the engine takes once per turn of the event loop. Any performative can be written
+// from the table; transfer, flow and disposition also have specialized encoders that allocate no object per frame. A
+// large payload is passed by reference.
 import type { DeliveryState, Input, PerformativeInput } from "./composites.ts";
 import { DELIVERY_TAG_MAX, FRAME_HEADER_SIZE, FrameType, type ProtocolId } from "./constants.ts";
 import { invalidField } from "./error.ts";
@@ -52,7 +52,10 @@ export function encodeProtocolHeader(header: ProtocolId | ProtocolHeader): Buffe
   return Buffer.from([0x41, 0x4d, 0x51, 0x50, ...fields]);
 }
 
-/** Writes frames until they are taken. A call that throws (CodecError: a value does not fit its field) has written nothing. */
+/**
+ * Writes frames until they are taken. A call that throws (CodecError: a value does not fit its field) has written
+ * nothing.
+ */
 export class FrameWriter {
   readonly #out: Octets = new Octets();
   readonly #padded: boolean;

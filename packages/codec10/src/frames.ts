@@ -1,6 +1,7 @@
-// Splits a stream of octets into frames and decodes their performatives, however the stream was cut (AMQP 2.3). An engine feeds
-// it what the socket gives and takes frames until there is none. A frame inside one chunk is read in place; one that spans
-// chunks is gathered in a buffer that grows with the received octets, so a false size allocates nothing.
+// Splits a stream of octets into frames and decodes their performatives, however the stream was cut (AMQP 2.3). An
+// engine feeds it what the socket gives and takes frames until there is none. A frame inside one chunk is read in
+// place; one that spans chunks is gathered in a buffer that grows with the received octets, so a false size allocates
+// nothing.
 import type { Performative } from "./composites.ts";
 import { FRAME_HEADER_SIZE, FrameType, MIN_MAX_FRAME_SIZE } from "./constants.ts";
 import { CodecError, decodeError } from "./error.ts";

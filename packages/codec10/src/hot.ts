@@ -1,6 +1,6 @@
-// Specialized readers for the composites that come with every message: transfer, flow and disposition, which are nearly all
-// frames of a busy connection, and a message's header and properties. Interpreting the table costs two to five times as much. A
-// test checks them against table.ts with arbitrary fields.
+// Specialized readers for the composites that come with every message: transfer, flow and disposition, which are nearly
+// all frames of a busy connection, and a message's header and properties. Interpreting the table costs two to five
+// times as much. A test checks them against table.ts with arbitrary fields.
 import type { DeliveryState, Disposition, Flow, Header, Properties, Transfer } from "./composites.ts";
 import type { Reader } from "./reader.ts";
 import { missing, readCompositeField, readMessageId } from "./table.ts";

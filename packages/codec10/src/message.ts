@@ -1,6 +1,6 @@
-// A message as its sections (AMQP 3.2), found by their sizes: nothing is decoded before it is asked for. A forwarded message
-// keeps its exact octets; `patched` replaces only the header and annotations. Sections come in the order of their codes, so a
-// message is seven runs of octets, each of which may be empty.
+// A message as its sections (AMQP 3.2), found by their sizes: nothing is decoded before it is asked for. A forwarded
+// message keeps its exact octets; `patched` replaces only the header and annotations. Sections come in the order of
+// their codes, so a message is seven runs of octets, each of which may be empty.
 import type { FieldsOf, Header, Properties } from "./composites.ts";
 import { decodeError, invalidField } from "./error.ts";
 import { readHeader, readProperties } from "./hot.ts";
@@ -191,7 +191,10 @@ function encodedLength(annotations: AnnotationsPatch | undefined): number {
   return annotations instanceof Uint8Array ? annotations.length : 0;
 }
 
-/** Moves a message's footer to the end, where it belongs: rhea writes it before the body. Throws a CodecError for non-sections. */
+/**
+ * Moves a message's footer to the end, where it belongs: rhea writes it before the body. Throws a CodecError for
+ * non-sections.
+ */
 export function withFooterLast(octets: Uint8Array): Uint8Array {
   const reader = new Reader(octets, 0);
   while (reader.position < reader.end) {
@@ -206,8 +209,8 @@ export function withFooterLast(octets: Uint8Array): Uint8Array {
 }
 
 /**
- * Sorts a message's sections into the order of AMQP 3.2, which some clients do not keep. The sections of the body keep their
- * order. Throws a CodecError for non-sections.
+ * Sorts a message's sections into the order of AMQP 3.2, which some clients do not keep. The sections of the body keep
+ * their order. Throws a CodecError for non-sections.
  */
 export function withSectionsInOrder(octets: Uint8Array): Uint8Array {
   const reader = new Reader(octets, 0);
@@ -224,7 +227,10 @@ export function withSectionsInOrder(octets: Uint8Array): Uint8Array {
   return Buffer.concat(found.sort((one, other) => one.code - other.code).map(({ section }) => section));
 }
 
-/** Reads the properties from the start of a message, whose body may be cut off. Throws a CodecError for malformed sections. */
+/**
+ * Reads the properties from the start of a message, whose body may be cut off. Throws a CodecError for malformed
+ * sections.
+ */
 export function peekProperties(octets: Uint8Array): Properties | undefined {
   const reader = new Reader(octets, 0);
   while (reader.position < reader.end) {

@@ -1,5 +1,5 @@
-// A growing output buffer for one value or a turn's frames. Complete items and octets that were handed over never move: only
-// the item in progress (from `mark` on) is copied when the buffer is full. Large pieces are added by reference.
+// A growing output buffer for one value or a turn's frames. Complete items and octets that were handed over never move:
+// only the item in progress (from `mark` on) is copied when the buffer is full. Large pieces are added by reference.
 
 const MIN_BUFFER_BYTES = 128;
 const EMPTY: Buffer = Buffer.alloc(0);

@@ -1,6 +1,6 @@
-// A cursor over encoded values: every type read with its bounds checked. Performatives, sections and generic values are decoded
-// through it. Bounds, nesting and the number of values are checked here and only here, so a false size results in a CodecError
-// before memory is allocated.
+// A cursor over encoded values: every type read with its bounds checked. Performatives, sections and generic values are
+// decoded through it. Bounds, nesting and the number of values are checked here and only here, so a false size results
+// in a CodecError before memory is allocated.
 //
 // Fields of a list are read one by one after `openList`; a field that the sender left out reads as null.
 import { CodecError, decodeError } from "./error.ts";

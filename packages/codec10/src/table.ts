@@ -1,5 +1,5 @@
-// Reads and writes composites from the table of types. The frequent ones also have specialized readers and writers (hot.ts,
-// frame-writer.ts), which tests check against this code.
+// Reads and writes composites from the table of types. The frequent ones also have specialized readers and writers
+// (hot.ts, frame-writer.ts), which tests check against this code.
 import type { Composite, FieldContent, FieldInput, FieldsOf, Input, MessageId } from "./composites.ts";
 import { type CodecError, decodeError, invalidField } from "./error.ts";
 import type { Octets } from "./octets.ts";
@@ -124,8 +124,8 @@ export function putComposite(out: Octets, composite: Input<CompositeName>, padde
 }
 
 /**
- * Writes a composite of the type named. Fields that are absent at its end are left out; where `padded`, all are written,
- * in the composites inside it too: with their defaults, or as nulls.
+ * Writes a composite of the type named. Fields that are absent at its end are left out; where `padded`, all are
+ * written, in the composites inside it too: with their defaults, or as nulls.
  */
 export function putFields<N extends CompositeName>(out: Octets, name: N, input: FieldsOf<N>, padded = false): void {
   const row = Object.hasOwn(DESCRIBED, name) ? (DESCRIBED[name] as DescribedRow) : undefined;
@@ -164,8 +164,8 @@ function isNone(type: string, value: unknown, absent: unknown): boolean {
 }
 
 /**
- * Converts a described value to a composite, or returns undefined. It is for composites in places that take any value, such as
- * a declare in a message's body or a lifetime policy in a dynamic node's properties.
+ * Converts a described value to a composite, or returns undefined. It is for composites in places that take any value,
+ * such as a declare in a message's body or a lifetime policy in a dynamic node's properties.
  */
 export function toComposite(value: Value): Composite<CompositeName> | undefined {
   if (typeof value !== "object" || value === null || !("type" in value) || value.type !== "described") return undefined;

@@ -33,16 +33,17 @@ export type DecodedEntry = TraceEntry & {
 const FIRST_OF_HEADER = 0x41; // "A": a frame that begins with it would have more than a billion octets
 
 /**
- * Reads what one side of a live connection sends, from a Node.js stream or a web stream. It may start at a protocol header or at any frame.
- * Bad input gives the entries "malformed" and "truncated". If no further frame can be found, reading ends, which closes the stream.
+ * Reads what one side of a live connection sends, from a Node.js stream or a web stream. It may start at a protocol
+ * header or at any frame. Bad input gives the entries "malformed" and "truncated". If no further frame can be found,
+ * reading ends, which closes the stream.
  */
 export function readTrace(
   stream: AsyncIterable<Uint8Array>,
   options?: TraceOptions,
 ): AsyncGenerator<DecodedEntry, void, undefined>;
 /**
- * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any frame.
- * Bad input gives the entries "malformed" and "truncated".
+ * Reads what one side of a connection has sent, whole or in any chunks. It may start at a protocol header or at any
+ * frame. Bad input gives the entries "malformed" and "truncated".
  */
 export function readTrace(
   stream: Uint8Array | Iterable<Uint8Array>,

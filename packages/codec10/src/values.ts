@@ -1,6 +1,6 @@
-// The lossless JavaScript representation of AMQP values. Types that have a native of their own are that native; every other
-// value is a `Typed`, which names its type. Maps are lists of entries, since a key may be anything and the order counts. Known
-// fields of performatives and sections hold the content alone: their type stands in the table.
+// The lossless JavaScript representation of AMQP values. Types that have a native of their own are that native; every
+// other value is a `Typed`, which names its type. Maps are lists of entries, since a key may be anything and the order
+// counts. Known fields of performatives and sections hold the content alone: their type stands in the table.
 import { invalidField } from "./error.ts";
 import { PRIMITIVES, type PrimitiveName } from "./types.ts";
 

@@ -32,7 +32,9 @@ const NAMES: readonly Performative["type"][] = [...PROVIDERS.frame, ...PROVIDERS
 type Row = readonly [name: string, type: string, absent?: unknown];
 const rows = (name: CompositeName) => DESCRIBED[name].fields as readonly Row[];
 
-/** What reading gives for what was written: every field, with its default or undefined where it is absent or no symbol. */
+/**
+ * What reading gives for what was written: every field, with its default or undefined where it is absent or no symbol.
+ */
 function asRead(input: unknown): unknown {
   const { type, ...given } = input as { type: CompositeName } & Record<string, unknown>;
   const read: Record<string, unknown> = { type };

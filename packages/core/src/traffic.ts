@@ -1,5 +1,6 @@
 /**
- * Counts a client's messages and its open channels, links and consumers, as plain integers that the front ends increment.
+ * Counts a client's messages and its open channels, links and consumers, as plain integers that the front ends
+ * increment.
  *
  * A message costs an addition or two; all other work is done on demand (`RunningBroker.statistics`).
  */

@@ -2,8 +2,8 @@
 import type { Bucket, BucketListener, Entry, Watch } from "@amqp/topology";
 
 /**
- * Tells every entry `milliseconds` later, in order, and not before `mayTell` of it is over; who waits for a revision waits as
- * much longer.
+ * Tells every entry `milliseconds` later, in order, and not before `mayTell` of it is over; who waits for a revision
+ * waits as much longer.
  */
 export function late(
   bucket: Bucket,

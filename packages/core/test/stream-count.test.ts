@@ -84,7 +84,10 @@ it.for([2_001, 20_000])("may count too many of %i messages of a removed binding,
   expect(count).toBeLessThanOrEqual(held + 5);
 });
 
-/** Counts a backlog beside a publisher. A binding changes after each length, and the queue has one in `spacing` messages. */
+/**
+ * Counts a backlog beside a publisher. A binding changes after each length, and the queue has one in `spacing`
+ * messages.
+ */
 async function countBacklog(lengths: readonly number[], { spacing = 1, isQuick = false } = {}) {
   const subjects = [""];
   const segments = [...lengths, 3_000].map((length, place) => {

@@ -1,6 +1,6 @@
-// Puts a message together from the payloads of its transfers (AMQP 2.6.14). A payload that makes up most of its buffer is kept
-// as it is until the message is whole, and copied once. Others are copied into a growing buffer, so a peer that sends octet by
-// octet costs only those octets, not a view and a chunk for each.
+// Puts a message together from the payloads of its transfers (AMQP 2.6.14). A payload that makes up most of its buffer
+// is kept as it is until the message is whole, and copied once. Others are copied into a growing buffer, so a peer that
+// sends octet by octet costs only those octets, not a view and a chunk for each.
 
 const MIN_BUFFER_BYTES = 1024;
 /** The smallest payload that is kept without a copy. */

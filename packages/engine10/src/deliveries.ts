@@ -1,6 +1,6 @@
-// The unsettled deliveries of a session in one direction, by delivery-id (AMQP 2.6.12). Dispositions name ranges of ids, most
-// of which may be settled or may never have been: the cost of a range is bounded by the number of unsettled deliveries, not by
-// its width.
+// The unsettled deliveries of a session in one direction, by delivery-id (AMQP 2.6.12). Dispositions name ranges of
+// ids, most of which may be settled or may never have been: the cost of a range is bounded by the number of unsettled
+// deliveries, not by its width.
 import { distance } from "./serial.ts";
 
 /** How many deliveries there are in all sessions of a connection. */

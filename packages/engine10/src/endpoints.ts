@@ -14,7 +14,10 @@ export interface SendOptions {
   readonly messageFormat?: number;
   /** Its credit was taken by {@link Sender.reserve}. */
   readonly isReserved?: boolean;
-  /** Called when the message's last frame is in the output, which may wait for the session's window. Must not call the engine. */
+  /**
+   * Called when the message's last frame is in the output, which may wait for the session's window. Must not call the
+   * engine.
+   */
   readonly onWritten?: () => void;
   /** The transactional state, where a client sends in a transaction. */
   readonly state?: Input<"transactional-state">;
@@ -61,13 +64,13 @@ export interface LinkBase {
   /** Where the link holds its name, if it was claimed. */
   registry: LinkRegistry | undefined;
   /**
-   * The host answers the peer's detach itself, with {@link LinkBase.detach}, after its own cleanup. Set it before the peer
-   * detaches.
+   * The host answers the peer's detach itself, with {@link LinkBase.detach}, after its own cleanup. Set it before the
+   * peer detaches.
    */
   answersDetach: boolean;
   /**
-   * After the host has detached a sender, the outcomes of its sent deliveries are still reported until the peer has detached too. They
-   * count as {@link unsettled} until then.
+   * After the host has detached a sender, the outcomes of its sent deliveries are still reported until the peer has
+   * detached too. They count as {@link unsettled} until then.
    */
   awaitsOutcomes: boolean;
   /** How many deliveries are not settled. */
@@ -77,8 +80,8 @@ export interface LinkBase {
   /** This side has detached: nothing more comes of it. */
   readonly detached: boolean;
   /**
-   * Accepts the peer's attach. Omitted fields echo the peer's request, so pass the actual terminus. Has no effect if the link
-   * has ended.
+   * Accepts the peer's attach. Omitted fields echo the peer's request, so pass the actual terminus. Has no effect if
+   * the link has ended.
    */
   accept(fields?: AttachFields): void;
   /** Answers the peer's attach by a refusal: an attach without a terminus, then a detach (AMQP 2.6.3). */
@@ -104,20 +107,21 @@ export interface Sender extends LinkBase {
   /** Messages are settled by being sent: there are no outcomes. */
   readonly presettled: boolean;
   /**
-   * Sends a message, whose octets nobody writes to again. The tag has up to 32 octets and is unique among what is unsettled on
-   * the link. Undefined where the peer has given no credit for it. The host must enforce the peer's max-message-size.
+   * Sends a message, whose octets nobody writes to again. The tag has up to 32 octets and is unique among what is
+   * unsettled on the link. Undefined where the peer has given no credit for it. The host must enforce the peer's
+   * max-message-size.
    */
   send(tag: Uint8Array, message: Payload, context?: unknown, options?: SendOptions): OutgoingDelivery | undefined;
   /**
-   * Takes the credit of a message that is sent later on. A peer that lowers its credit in between gets it nevertheless, as if it had
-   * been on its way. The answer to a drain follows all reserved messages. False where there is no credit.
+   * Takes the credit of a message that is sent later on. A peer that lowers its credit in between gets it nevertheless,
+   * as if it had been on its way. The answer to a drain follows all reserved messages. False where there is no credit.
    */
   reserve(): boolean;
   /** A reserved message will not be sent. Its credit stays used. */
   cancelReservation(): void;
   /**
-   * A detach, and the answer to the peer's end or close, wait until every reservation is sent or cancelled; the link has no credit
-   * meanwhile. For a host that cannot take a reserved message back.
+   * A detach, and the answer to the peer's end or close, wait until every reservation is sent or cancelled; the link
+   * has no credit meanwhile. For a host that cannot take a reserved message back.
    */
   awaitsReserved: boolean;
   /** Whether a message of this size would be written at once, without waiting for the session's window. */
@@ -132,13 +136,13 @@ export interface Sender extends LinkBase {
 export interface Receiver extends LinkBase {
   readonly role: typeof Role.RECEIVER;
   /**
-   * The host answers messages that are larger than the link's max-message-size itself: they come without their octets, and the
-   * link goes on. Otherwise it ends, as the specification has it (AMQP 2.7.3). Set it before you give credit.
+   * The host answers messages that are larger than the link's max-message-size itself: they come without their octets,
+   * and the link goes on. Otherwise it ends, as the specification has it (AMQP 2.7.3). Set it before you give credit.
    */
   answersOversized: boolean;
   /**
-   * Every outcome but `accepted` is sent in an unsettled disposition first, and then in the settled one. This is for a peer that can
-   * mistake a delivery which is settled very soon for an accepted one.
+   * Every outcome but `accepted` is sent in an unsettled disposition first, and then in the settled one. This is for a
+   * peer that can mistake a delivery which is settled very soon for an accepted one.
    */
   announcesOutcomes: boolean;
   /** Messages that wait at the peer, as far as it has told. */
@@ -160,11 +164,14 @@ export interface OutgoingDelivery {
   /** The delivery-id; undefined until the first octets go out. */
   id: number | undefined;
   /**
-   * Settles a delivery whose outcome arrived unsettled (rcv-settle-mode second). `state` is the final outcome if it differs
-   * from the peer's, for example after a lost lock.
+   * Settles a delivery whose outcome arrived unsettled (rcv-settle-mode second). `state` is the final outcome if it
+   * differs from the peer's, for example after a lost lock.
    */
   settle(state?: StateInput): void;
-  /** Reports a provisional state and leaves the delivery unsettled, as a transaction needs until its discharge (AMQP 4.4.2). */
+  /**
+   * Reports a provisional state and leaves the delivery unsettled, as a transaction needs until its discharge (AMQP
+   * 4.4.2).
+   */
   update(state: StateInput): void;
 }
 
@@ -186,8 +193,8 @@ export interface IncomingDelivery {
   /** How many octets the message has. */
   readonly size: number;
   /**
-   * The message's octets. Empty if they exceed the link's limit (see {@link Receiver.answersOversized}), and after the host has
-   * sent the outcome to a peer that settles second, since that peer may never settle.
+   * The message's octets. Empty if they exceed the link's limit (see {@link Receiver.answersOversized}), and after the
+   * host has sent the outcome to a peer that settles second, since that peer may never settle.
    */
   readonly message: Uint8Array;
   /** Tells the peer the outcome. Without effect where it is settled, or its link is over. */

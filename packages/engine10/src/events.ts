@@ -1,6 +1,7 @@
-// The events of an engine. The host takes events one by one with `Engine.next`, and answers by calls on the objects that they
-// carry, at once or later. Each link that the host was told of ends with one `detach`, each session with one `end` and the
-// connection with one `close`, which is the last event, whoever ended them: so there is one place each to clean up.
+// The events of an engine. The host takes events one by one with `Engine.next`, and answers by calls on the objects
+// that they carry, at once or later. Each link that the host was told of ends with one `detach`, each session with one
+// `end` and the connection with one `close`, which is the last event, whoever ended them: so there is one place each to
+// clean up.
 import type { Begin, DeliveryState, Open } from "@amqp/codec10";
 import type { IncomingDelivery, OutgoingDelivery, Receiver, Sender, Session } from "./endpoints.ts";
 import type { ErrorInput } from "./inputs.ts";
@@ -28,7 +29,10 @@ export interface SaslChallengeEvent {
   readonly challenge: Uint8Array;
 }
 
-/** The peer has opened the connection. A server answers with `engine.open` or `engine.close`; until then nothing more is read. */
+/**
+ * The peer has opened the connection. A server answers with `engine.open` or `engine.close`; until then nothing more is
+ * read.
+ */
 export interface OpenEvent {
   readonly type: "open";
   readonly open: Open;
@@ -47,7 +51,9 @@ export interface AttachEvent {
   readonly link: Sender | Receiver;
 }
 
-/** The peer has answered a link that this side asked for; a terminus that is missing in the answer announces a refusal. */
+/**
+ * The peer has answered a link that this side asked for; a terminus that is missing in the answer announces a refusal.
+ */
 export interface AttachedEvent {
   readonly type: "attached";
   readonly link: Sender | Receiver;

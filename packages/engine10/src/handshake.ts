@@ -1,5 +1,5 @@
-// From the first octet to the AMQP header of both sides: protocol headers and SASL (AMQP 2.2, 5.3), for either side. Each step
-// defines what may arrive next. Nothing is read while the host has to decide.
+// From the first octet to the AMQP header of both sides: protocol headers and SASL (AMQP 2.2, 5.3), for either side.
+// Each step defines what may arrive next. Nothing is read while the host has to decide.
 import {
   ErrorCondition,
   encodeProtocolHeader,
@@ -27,8 +27,8 @@ export interface ClientSecurity {
 }
 
 /**
- * The expected input: a header that starts everything, a SASL frame, the host, or the AMQP header after SASL. `done`: AMQP
- * frames follow. `refused`: nothing does.
+ * The expected input: a header that starts everything, a SASL frame, the host, or the AMQP header after SASL. `done`:
+ * AMQP frames follow. `refused`: nothing does.
  */
 type Step = "start" | Performative["type"] | "host" | "secured" | "done" | "refused";
 

@@ -1,5 +1,5 @@
-// Keeps a connection alive and notices a dead one, without reading a clock for each chunk (AMQP 2.4.5). Input and output are
-// counted, and once per interval `tick` checks whether the counts have changed.
+// Keeps a connection alive and notices a dead one, without reading a clock for each chunk (AMQP 2.4.5). Input and
+// output are counted, and once per interval `tick` checks whether the counts have changed.
 
 export class IdleTimer {
   /** Counts the activity in the watched direction. */

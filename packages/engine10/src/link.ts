@@ -1,6 +1,6 @@
 // The code that both ends of a link share: attach, detach, and the rule that the host hears of its end once (AMQP 2.6).
-// sender.ts and receiver.ts add flow control and deliveries. Each side of a link attaches and detaches for itself; one that has
-// detached drops incoming frames until the other has detached too.
+// sender.ts and receiver.ts add flow control and deliveries. Each side of a link attaches and detaches for itself; one
+// that has detached drops incoming frames until the other has detached too.
 import {
   type Attach,
   type DeliveryState,

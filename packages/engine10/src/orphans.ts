@@ -1,5 +1,6 @@
-// The ids of outgoing deliveries that were unsettled when their link ended. The peer may still name them in a disposition
-// (AMQP 2.7.6), which has no effect any more: a transaction that contains such a disposition must not commit.
+// The ids of outgoing deliveries that were unsettled when their link ended. The peer may still name them in a
+// disposition (AMQP 2.7.6), which has no effect any more: a transaction that contains such a disposition must not
+// commit.
 import { Deliveries } from "./deliveries.ts";
 import { distance, inOrder } from "./serial.ts";
 

@@ -16,7 +16,9 @@ interface Postponed {
 }
 
 export class Outbox {
-  /** The peer's frame size limit in octets. It is unlimited until the peer announces one, since tokens often exceed 512. */
+  /**
+   * The peer's frame size limit in octets. It is unlimited until the peer announces one, since tokens often exceed 512.
+   */
   frameSize: number = Number.POSITIVE_INFINITY;
   readonly #writer: FrameWriter;
   readonly #padded: boolean;
@@ -34,7 +36,9 @@ export class Outbox {
     this.#wake = wake;
   }
 
-  /** For transfers, flows, dispositions and raw octets. Reading this property wakes the host, so the caller must write. */
+  /**
+   * For transfers, flows, dispositions and raw octets. Reading this property wakes the host, so the caller must write.
+   */
   get writer(): FrameWriter {
     this.#wakeHost();
     return this.#writer;

@@ -1,7 +1,7 @@
 // Who holds which link name (AMQP 2.6.1): a name stands for one link between two containers in each direction, and
 // whoever attaches it again, on any connection, steals it from where it was.
-// A host claims names where that matters: for links whose terminus outlives them, such as durable subscriptions. Not for
-// all: qpid-proton names links after container and address, so two connections of a program have links of one name.
+// A host claims names where that matters: for links whose terminus outlives them, such as durable subscriptions. Not
+// for all: qpid-proton names links after container and address, so two connections of a program have links of one name.
 import type { Role } from "@amqp/codec10";
 
 /** What the registry needs of a link. */

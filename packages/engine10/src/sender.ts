@@ -39,7 +39,9 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
   #drain = false;
   /** The peer drains the link, and has not been told yet that its credit is used up. */
   #owesDrained = false;
-  /** Messages that the delivery-count includes and the host has not sent yet: no flow may report that count before them. */
+  /**
+   * Messages that the delivery-count includes and the host has not sent yet: no flow may report that count before them.
+   */
   #reserved: number = 0;
   /** Reserved messages that were sent and wait for the session's window. */
   #unwritten: number = 0;

@@ -1,5 +1,5 @@
-// Serial numbers: delivery-ids, transfer-ids and delivery-counts wrap around at 2^32 (RFC 1982, AMQP 2.8.10). Plain comparison
-// and subtraction are wrong for them.
+// Serial numbers: delivery-ids, transfer-ids and delivery-counts wrap around at 2^32 (RFC 1982, AMQP 2.8.10). Plain
+// comparison and subtraction are wrong for them.
 
 /** The number that comes `by` after another. */
 export function advance(serial: number, by: number): number {
@@ -17,8 +17,8 @@ export function inOrder(from: number, to: number): boolean {
 }
 
 /**
- * The remainder of a grant of `granted` steps from `seen`, once `sent` is reached. It is 0 if the peer lowered its grant with
- * messages in flight, which it could not count.
+ * The remainder of a grant of `granted` steps from `seen`, once `sent` is reached. It is 0 if the peer lowered its
+ * grant with messages in flight, which it could not count.
  */
 export function remaining(granted: number, seen: number, sent: number): number {
   return Math.max(0, granted - distance(seen, sent));

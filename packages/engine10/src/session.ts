@@ -139,13 +139,19 @@ export class SessionEndpoint implements LinkSession {
     return this.#links.some((link) => link?.role === Role.SENDER && link.owesReserved);
   }
 
-  /** Runs `end` when the host has sent its reserved messages. The window is not awaited: a peer that has ended cannot open it. */
+  /**
+   * Runs `end` when the host has sent its reserved messages. The window is not awaited: a peer that has ended cannot
+   * open it.
+   */
   afterReserved(end: () => void): void {
     this.#isEnding = true;
     this.#outbox.when(() => !this.owesReserved, end);
   }
 
-  /** Answers the open drains before the host ends their links, because a peer may wait for those answers even afterwards. */
+  /**
+   * Answers the open drains before the host ends their links, because a peer may wait for those answers even
+   * afterwards.
+   */
   answerDrains(): void {
     for (const link of this.links) if (link.role === Role.SENDER) link.drained();
   }
@@ -314,8 +320,8 @@ export class SessionEndpoint implements LinkSession {
   }
 
   /**
-   * Resumes a blocked session: reopens its window, and restores its senders' credit once unsettled deliveries are at half the
-   * limit.
+   * Resumes a blocked session: reopens its window, and restores its senders' credit once unsettled deliveries are at
+   * half the limit.
    */
   relieve(): void {
     const { held, outgoing } = this.#connection;

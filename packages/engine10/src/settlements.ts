@@ -1,5 +1,5 @@
-// Dispositions on their way out: deliveries settled one after another with the same state leave as one range. A host settles
-// message by message, as its store confirms them; the peer gets one frame for a run of them.
+// Dispositions on their way out: deliveries settled one after another with the same state leave as one range. A host
+// settles message by message, as its store confirms them; the peer gets one frame for a run of them.
 import { Role } from "@amqp/codec10";
 import type { StateInput } from "./inputs.ts";
 import type { Outbox } from "./outbox.ts";

@@ -1,6 +1,6 @@
-// Writes a session's transfers and flows (AMQP 2.5.6, 2.6.7, 2.7.5). Messages leave in the order in which they were sent, cut
-// to the peer's frames, as far as its session window allows; the rest waits here. The flow of a sender waits behind its
-// messages: an answer to drain must not overtake them.
+// Writes a session's transfers and flows (AMQP 2.5.6, 2.6.7, 2.7.5). Messages leave in the order in which they were
+// sent, cut to the peer's frames, as far as its session window allows; the rest waits here. The flow of a sender waits
+// behind its messages: an answer to drain must not overtake them.
 import { type Entries, type Payload, TRANSFER_HEAD_MAX } from "@amqp/codec10";
 import type { Deliveries } from "./deliveries.ts";
 import type { Link, OutgoingDelivery, Sender, SendOptions } from "./endpoints.ts";

@@ -1,6 +1,7 @@
 // Two engines on a network that delays octets as it likes, and hosts that do at random what hosts may do: attach, send,
-// grant, drain, settle, detach. Whatever the order, no side takes the other's frames for an error, every message arrives
-// once, whole and in order, and both sides agree on what is settled. Serial numbers start near their wrap-around.
+// grant, drain, settle, detach. Whatever the order, no side takes the other's frames for an error, every message
+// arrives once, whole and in order, and both sides agree on what is settled. Serial numbers start near their
+// wrap-around.
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Event, IncomingDelivery, OutgoingDelivery, Receiver, Sender } from "../src/index.ts";

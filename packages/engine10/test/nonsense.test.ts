@@ -1,5 +1,5 @@
-// Well-formed frames in any order with any numbers in them, against a host that answers as hosts do. Nothing throws, each
-// thing that began ends once, the close is last, and what was counted against the limits is given back.
+// Well-formed frames in any order with any numbers in them, against a host that answers as hosts do. Nothing throws,
+// each thing that began ends once, the close is last, and what was counted against the limits is given back.
 import { encodeFrame, type PerformativeInput } from "@amqp/codec10";
 import fc from "fast-check";
 import { expect, test } from "vitest";

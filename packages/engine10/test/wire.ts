@@ -1,4 +1,5 @@
-// A peer of octets: writes frames with the codec and reads what the engine answered, so that no engine is the other's judge.
+// A peer of octets: writes frames with the codec and reads what the engine answered, so that no engine is the other's
+// judge.
 import {
   encodeFrame,
   encodeProtocolHeader,

@@ -1,8 +1,8 @@
 /**
  * How long JetStream takes to answer, as histograms: a PubAck, the first answer to a pull request, a call of its API.
  *
- * Only one publish at a time is timed, so that the others cost nothing. A pull request counts only if it does not wait for
- * messages.
+ * Only one publish at a time is timed, so that the others cost nothing. A pull request counts only if it does not wait
+ * for messages.
  */
 
 /** The upper bounds of the buckets, seconds; one more bucket has the rest. */
@@ -10,7 +10,9 @@ export const LATENCY_BOUNDS: readonly number[] = [
   0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5,
 ];
 
-/** A histogram: how many there were within each of {@link LATENCY_BOUNDS} and above the last one, and the sum, seconds. */
+/**
+ * A histogram: how many there were within each of {@link LATENCY_BOUNDS} and above the last one, and the sum, seconds.
+ */
 export interface LatencyCounts {
   readonly buckets: readonly number[];
   readonly sum: number;

@@ -1,4 +1,7 @@
-/** `@amqp/protocols/shared`: the links, transactions and message formats that Service Bus shares with AMQP 1.0. Any release may change these exports. */
+/**
+ * `@amqp/protocols/shared`: the links, transactions and message formats that Service Bus shares with AMQP 1.0. Any
+ * release may change these exports.
+ */
 
 export { toError } from "./amqp10/errors.ts";
 export { HeldDeliveries } from "./amqp10/held-input.ts";

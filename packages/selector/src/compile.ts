@@ -11,8 +11,8 @@ import { compare, compute, convert, join, negate } from "./values.ts";
 export type Lookup = (name: string, scope: Scope) => unknown;
 
 /**
- * What an action does to one property: `value` is the new one, `null` for NULL, `undefined` where it is removed. The name
- * is as the action writes it; the message may have the property in another case.
+ * What an action does to one property: `value` is the new one, `null` for NULL, `undefined` where it is removed. The
+ * name is as the action writes it; the message may have the property in another case.
  */
 export interface Change {
   readonly scope: Scope;
@@ -57,7 +57,8 @@ export function compile(expression: Expression, dialect: Dialect): Evaluate {
       return (lookup) => compare(operator, left(lookup), right(lookup), dialect);
     }
     case "between": {
-      // "age NOT BETWEEN 15 AND 19" is "age < 15 OR age > 19": false, not true, where age is a string (Jakarta 3.8.1.1).
+      // "age NOT BETWEEN 15 AND 19" is "age < 15 OR age > 19": false, not true, where age is a string (Jakarta
+      // 3.8.1.1).
       const { negated } = expression;
       const [operand, low, high] = [sub(expression.operand), sub(expression.low), sub(expression.high)];
       return (lookup) => {

@@ -29,7 +29,10 @@ export interface Dialect {
   readonly literalOperands: boolean;
   /** ESCAPE takes any string, and may end a pattern. */
   readonly looseEscapes?: true;
-  /** Refused, as by Azure: a value as a condition, IS NULL after an expression, `.5`, `5.`, `sys.Subject` and an unused parameter. */
+  /**
+   * Refused, as by Azure: a value as a condition, IS NULL after an expression, `.5`, `5.`, `sys.Subject` and an unused
+   * parameter.
+   */
   readonly isStrict?: boolean;
   /** Strings have an order; else they compare with = and <> only. */
   readonly orderedStrings: boolean;

@@ -1,6 +1,6 @@
 /**
- * The errors of this package: a text that is not valid in its dialect, and a rule that fails for a message. Their messages are
- * meant for clients.
+ * The errors of this package: a text that is not valid in its dialect, and a rule that fails for a message. Their
+ * messages are meant for clients.
  */
 
 // How much of the client's text a message quotes.
@@ -24,7 +24,9 @@ export class SelectorError extends Error {
   }
 }
 
-/** A rule of Azure Service Bus has failed for a message: operands of the wrong types, a division by zero or an overflow. */
+/**
+ * A rule of Azure Service Bus has failed for a message: operands of the wrong types, a division by zero or an overflow.
+ */
 export class EvaluationError extends Error {
   override readonly name: string = "EvaluationError";
 }

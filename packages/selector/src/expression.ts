@@ -1,6 +1,6 @@
 /**
- * The syntax tree: expressions and, in an action, statements. A chain of equal operators is one node, so that a tree is never
- * deeper than its text is nested.
+ * The syntax tree: expressions and, in an action, statements. A chain of equal operators is one node, so that a tree is
+ * never deeper than its text is nested.
  */
 
 /** Where a property lives: `user` are the application's own, `sys` those that Service Bus defines. */

@@ -1,6 +1,6 @@
 /**
- * The public API of @amqp/selector: compiles a condition in one of several SQL dialects into a function that runs for each
- * message. Everything not listed here is internal.
+ * The public API of @amqp/selector: compiles a condition in one of several SQL dialects into a function that runs for
+ * each message. Everything not listed here is internal.
  */
 import { type Change, compile, compileStatements, type Lookup } from "./compile.ts";
 import { AMQP_SQL, type Dialect, JMS, RULE_FILTER, SERVICE_BUS_ACTION, SERVICE_BUS_FILTER } from "./dialects.ts";
@@ -26,7 +26,8 @@ export function compileSelector(text: string): (property: (name: string) => unkn
 
 /**
  * The SQL filter of AMQP Filter Expressions 1.0, as RabbitMQ's streams take it. The function tells whether a message
- * matches. It asks for fields as the text names them, such as `p.subject`; bytes compare as the string `0x…` in upper case.
+ * matches. It asks for fields as the text names them, such as `p.subject`; bytes compare as the string `0x…` in upper
+ * case.
  *
  * @throws SelectorError where the text is no filter
  */
@@ -37,9 +38,9 @@ export function compileSqlFilter(text: string): (field: (name: string) => unknow
 }
 
 /**
- * The SQL filter of an Azure Service Bus rule, on untyped values and without errors; {@link compileRuleFilter} gives Azure's
- * results. The function tells whether a message matches. It asks for the
- * application's properties in lower case, since their names are case-insensitive.
+ * The SQL filter of an Azure Service Bus rule, on untyped values and without errors; {@link compileRuleFilter} gives
+ * Azure's results. The function tells whether a message matches. It asks for the application's properties in lower
+ * case, since their names are case-insensitive.
  *
  * @param parameters the values of names like `@least`, by these names
  * @throws SelectorError where the text is no filter, or a parameter has no value
@@ -52,9 +53,9 @@ export function compileFilter(
 }
 
 /**
- * The SQL action of an Azure Service Bus rule, on untyped values and without errors; {@link compileRuleAction} gives Azure's
- * results. The function tells what the action changes, and changes nothing itself;
- * it asks for properties as a filter does.
+ * The SQL action of an Azure Service Bus rule, on untyped values and without errors; {@link compileRuleAction} gives
+ * Azure's results. The function tells what the action changes, and changes nothing itself; it asks for properties as a
+ * filter does.
  *
  * @param parameters the values of names like `@least`, by these names
  * @throws SelectorError where the text is no action, or a parameter has no value
@@ -76,8 +77,9 @@ export interface RuleOptions {
 }
 
 /**
- * The SQL filter of an Azure Service Bus rule, with Azure's results. The function tells whether a message matches, and throws an
- * {@link EvaluationError} where Azure dead-letters the message. It asks for application properties in lower case.
+ * The SQL filter of an Azure Service Bus rule, with Azure's results. The function tells whether a message matches, and
+ * throws an {@link EvaluationError} where Azure dead-letters the message. It asks for application properties in lower
+ * case.
  *
  * @throws SelectorError if Azure refuses the text or its parameters
  */
@@ -88,7 +90,8 @@ export function compileRuleFilter(text: string, options: RuleOptions = {}): (pro
 }
 
 /**
- * The SQL action of an Azure Service Bus rule, with Azure's results. The function returns the changes, and makes none itself.
+ * The SQL action of an Azure Service Bus rule, with Azure's results. The function returns the changes, and makes none
+ * itself.
  *
  * @throws SelectorError if Azure refuses the text or its parameters
  */

@@ -27,7 +27,8 @@ const BINARY = /0x(?:[\dA-Fa-f]{2})+/y;
 const PARAMETER = /@[\p{L}_][\p{L}\p{Nd}_]*/uy;
 const SYMBOL = /<>|!=|<=|>=|[=<>+\-*/%(),.;]/y;
 
-// Operators of other languages and comment marks, each with its remedy: "SQL comments are not supported" (Jakarta 3.8.1.3).
+// Operators of other languages and comment marks, each with its remedy: "SQL comments are not supported" (Jakarta
+// 3.8.1.3).
 const MISTAKEN: ReadonlyMap<string, string> = new Map([
   ["==", "write = to compare"],
   ["&&", "write AND"],

@@ -1,6 +1,6 @@
 /**
- * LIKE. A pattern is an automaton whose states are the bits of a few integers (Shift-And, by Baeza-Yates and Gonnet): each
- * character of the value costs one step for every 32 characters of the pattern, whatever both hold. A regular
+ * LIKE. A pattern is an automaton whose states are the bits of a few integers (Shift-And, by Baeza-Yates and Gonnet):
+ * each character of the value costs one step for every 32 characters of the pattern, whatever both hold. A regular
  * expression, or trying again after each `%`, can be made to take seconds by whoever chooses pattern and value.
  */
 
@@ -10,9 +10,9 @@ export const PATTERN_MAX = 1024;
 export type Pattern = (value: string) => boolean;
 
 /**
- * The pattern as a function: `%` is any run of characters, `_` any one, a character after `escaping` itself; a character
- * is a code point. Undefined where the pattern is no string, is too long or ends in its escape character, and where what
- * escapes is not one character.
+ * The pattern as a function: `%` is any run of characters, `_` any one, a character after `escaping` itself; a
+ * character is a code point. Undefined where the pattern is no string, is too long or ends in its escape character, and
+ * where what escapes is not one character.
  */
 export function toPattern(pattern: unknown, escaping?: unknown): Pattern | undefined {
   if (typeof pattern !== "string" || pattern.length > PATTERN_MAX) return undefined;

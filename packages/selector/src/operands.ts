@@ -1,15 +1,16 @@
 /**
- * The values of Azure Service Bus rules, and C#'s operators and conversions on them. Azure evaluates rules with these, so operands
- * that C# cannot combine are an error. The error texts are those of .NET, which Azure puts into dead letters.
+ * The values of Azure Service Bus rules, and C#'s operators and conversions on them. Azure evaluates rules with these,
+ * so operands that C# cannot combine are an error. The error texts are those of .NET, which Azure puts into dead
+ * letters.
  */
 import { EvaluationError } from "./error.ts";
 import type { ArithmeticOperator, ComparisonOperator } from "./expression.ts";
 import { APPROXIMATE, COMPARATORS, EXACT } from "./values.ts";
 
 /**
- * A value with its type in C#. Integers and `char` are a bigint, and `float` is a number. A `decimal` is a bigint in units of
- * 10^-28. `System.TimeSpan`, `System.DateTime` and `System.DateTimeOffset` are a bigint in ticks of 100 ns, the last two since 1970.
- * `System.Guid`, in lower case, and any other type are a string.
+ * A value with its type in C#. Integers and `char` are a bigint, and `float` is a number. A `decimal` is a bigint in
+ * units of 10^-28. `System.TimeSpan`, `System.DateTime` and `System.DateTimeOffset` are a bigint in ticks of 100 ns,
+ * the last two since 1970. `System.Guid`, in lower case, and any other type are a string.
  */
 export interface TypedOperand {
   readonly type: string;

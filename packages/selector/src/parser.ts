@@ -1,6 +1,6 @@
 /**
- * Parses expressions and statements with one grammar; a dialect's keywords and functions select its parts. Every error in a
- * text is found here, so compiled functions never fail.
+ * Parses expressions and statements with one grammar; a dialect's keywords and functions select its parts. Every error
+ * in a text is found here, so compiled functions never fail.
  */
 import type { Dialect } from "./dialects.ts";
 import { SelectorError } from "./error.ts";
@@ -164,7 +164,9 @@ class Parser {
     return { kind: "like", operand, pattern, escaping };
   }
 
-  /** What IN and LIKE take on their right side: "string-literal" (Jakarta 3.8.1.1), or any expression (filter syntax). */
+  /**
+   * What IN and LIKE take on their right side: "string-literal" (Jakarta 3.8.1.1), or any expression (filter syntax).
+   */
   #operand(): Expression {
     const start = this.#next;
     const operand = this.#sum();

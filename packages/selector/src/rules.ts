@@ -1,6 +1,6 @@
 /**
- * Evaluates the filters and actions of Service Bus rules as Azure does: from left to right, with C#'s operators. Only a missing
- * application property is unknown (`undefined`); null is a value.
+ * Evaluates the filters and actions of Service Bus rules as Azure does: from left to right, with C#'s operators. Only a
+ * missing application property is unknown (`undefined`); null is a value.
  */
 import { decide, keyOf } from "./compile.ts";
 import { RULE_FILTER } from "./dialects.ts";
@@ -10,7 +10,9 @@ import { PATTERN_MAX, type Pattern, toPattern } from "./like.ts";
 import { compareOperands, computeOperands, convertOperand, GUID, type Operand, textOf, typeOf } from "./operands.ts";
 import { negate } from "./values.ts";
 
-/** A message's property: `undefined` for a missing application property, `null` for a system property that is not set. */
+/**
+ * A message's property: `undefined` for a missing application property, `null` for a system property that is not set.
+ */
 export type OperandLookup = (name: string, scope: Scope) => Operand | undefined;
 
 /** The effect of an action on a message. */
@@ -113,7 +115,10 @@ function compileLike(like: Extract<Expression, { kind: "like" }>): Evaluate {
   };
 }
 
-/** Azure's wildcards match no line feed. It uses the first character of ESCAPE, and ignores that at the end of a pattern. */
+/**
+ * Azure's wildcards match no line feed. It uses the first character of ESCAPE, and ignores that at the end of a
+ * pattern.
+ */
 function toLinePattern(pattern: string, [escaping]: string): Pattern {
   if (pattern.length > PATTERN_MAX) throw new EvaluationError(`A LIKE pattern has at most ${PATTERN_MAX} characters.`);
   const lines = pattern

@@ -1,6 +1,7 @@
 /**
- * What the operators do with values, in the terms of SQL's three-valued logic: `undefined` is unknown. Exact numbers are
- * bigint, approximate ones number; a Date is its milliseconds. Any other value of a message exists, but equals nothing.
+ * What the operators do with values, in the terms of SQL's three-valued logic: `undefined` is unknown. Exact numbers
+ * are bigint, approximate ones number; a Date is its milliseconds. Any other value of a message exists, but equals
+ * nothing.
  */
 import type { Dialect } from "./dialects.ts";
 import type { ArithmeticOperator, ComparisonOperator } from "./expression.ts";
@@ -75,7 +76,10 @@ export function compute(operator: ArithmeticOperator, left: unknown, right: unkn
   return before === undefined || after === undefined ? undefined : before + after;
 }
 
-/** AND where `decides` is false, OR where it is true: a side that decides does so whatever the other is. Jakarta 3.8.1.2. */
+/**
+ * AND where `decides` is false, OR where it is true: a side that decides does so whatever the other is. Jakarta
+ * 3.8.1.2.
+ */
 export function join(decides: boolean, left: unknown, right: unknown): boolean | undefined {
   if (left === decides || right === decides) return decides;
   return left === !decides && right === !decides ? !decides : undefined;
@@ -87,8 +91,8 @@ export function negate(value: unknown): boolean | undefined {
 }
 
 /**
- * The value in the type of the one that it replaces, where nothing is lost by that: "SET performs implicit conversion if
- * possible when the expression type and the existing property type are different" (action syntax).
+ * The value in the type of the one that it replaces, where nothing is lost by that: "SET performs implicit conversion
+ * if possible when the expression type and the existing property type are different" (action syntax).
  */
 export function convert(value: unknown, existing: unknown): unknown {
   if (typeof value === typeof existing) return value;

@@ -1,5 +1,5 @@
-// The port by which entities are administered while the gateway runs: what Azure's administration API does, without its HTTP and
-// XML. All gateways see a change at once, and links that are open follow it.
+// The port by which entities are administered while the gateway runs: what Azure's administration API does, without its
+// HTTP and XML. All gateways see a change at once, and links that are open follow it.
 
 import { REQUESTED } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
@@ -38,7 +38,9 @@ import { Explorer, type ServiceBusExplorer } from "./explorer/explorer.ts";
 import type { Shared } from "./links/connection.ts";
 import { Messaging, type RestMessaging } from "./rest/messaging.ts";
 
-/** The cause of a failure. In order: HTTP 404, 409, 400, 409 for a concurrent change, and 403 for an oversized entity. */
+/**
+ * The cause of a failure. In order: HTTP 404, 409, 400, 409 for a concurrent change, and 403 for an oversized entity.
+ */
 export type AdministrationFailure = "not-found" | "already-exists" | "invalid" | "conflict" | "quota-exceeded";
 
 /** Its message is a sentence for the client. */
@@ -108,8 +110,8 @@ export interface ServiceBusAdministration {
     authorizationRules?: readonly AuthorizationRule[],
   ): Promise<AdministeredEntity>;
   /**
-   * Replaces all properties: one that is left out has its default again. A function derives them from the present ones. Authorization
-   * rules stay unless they are given.
+   * Replaces all properties: one that is left out has its default again. A function derives them from the present ones.
+   * Authorization rules stay unless they are given.
    */
   update(
     path: string,
@@ -145,8 +147,8 @@ export interface ServiceBusAdministration {
   /** Whether a client of that address may do everything, since it can sign with the key that everybody knows. */
   isOpenTo(remote: string): boolean;
   /**
-   * Checks a token as $cbs does, also one in an HTTP header: undefined where it allows that, otherwise a sentence. `remote`: the
-   * client's `address:port`. Without a `right`, any valid token for the path is enough.
+   * Checks a token as $cbs does, also one in an HTTP header: undefined where it allows that, otherwise a sentence.
+   * `remote`: the client's `address:port`. Without a `right`, any valid token for the path is enough.
    */
   authorize(token: string, remote: string, path: string, right: Right | undefined): Promise<string | undefined>;
 }

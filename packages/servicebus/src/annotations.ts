@@ -47,7 +47,10 @@ const KEY = {
 } as const;
 const SERVICE_ANNOTATIONS: ReadonlySet<string | undefined> = new Set(Object.values(KEY).map(textOf));
 
-/** The message's annotations plus the service's. Returns an encoded section in the common case: locked, with none of its own. */
+/**
+ * The message's annotations plus the service's. Returns an encoded section in the common case: locked, with none of its
+ * own.
+ */
 export function annotate(present: Entries = [], facts: DeliveryFacts): Entries | Uint8Array {
   const { lockedUntil, state } = facts;
   if (present.length === 0 && lockedUntil !== undefined && state === MessageState.ACTIVE)

@@ -1,5 +1,6 @@
-// The due messages whose copies do not fit into the storage. They wait here, without their bodies, and return oldest first as room
-// appears. A smaller message overtakes one that still does not fit, because its departure may be the only way to make room.
+// The due messages whose copies do not fit into the storage. They wait here, without their bodies, and return oldest
+// first as room appears. A smaller message overtakes one that still does not fit, because its departure may be the only
+// way to make room.
 
 import type { Delivery } from "@amqp/jetstream/internal";
 import { pathFromToken, tokenIn } from "./descriptions/addresses.ts";

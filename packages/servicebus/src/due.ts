@@ -1,6 +1,6 @@
-// Forwards the messages that arrive for an entity which keeps none (a topic, or a forwarding queue): scheduled messages that are
-// due, and those that other NATS clients write there. One consumer serves all entities and gateways. It is read ahead, and the
-// entities take turns, so that the backlog of one does not delay the others.
+// Forwards the messages that arrive for an entity which keeps none (a topic, or a forwarding queue): scheduled messages
+// that are due, and those that other NATS clients write there. One consumer serves all entities and gateways. It is
+// read ahead, and the entities take turns, so that the backlog of one does not delay the others.
 
 import type { Log, Pull } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
@@ -170,7 +170,10 @@ export class DueMessages implements DeliverySink {
     return turn;
   }
 
-  /** The copies and the record to store. Undefined if the message waits for room, or its entity is not in the file any more: it then comes again. */
+  /**
+   * The copies and the record to store. Undefined if the message waits for room, or its entity is not in the file any
+   * more: it then comes again.
+   */
   async #plan(due: DueMessage): Promise<readonly NewMessage[] | undefined> {
     const { sequence, attempts, subject } = due;
     const record = await (attempts > 1 ? this.#records.read(sequence) : this.#records.readIfKnown(sequence));
@@ -190,7 +193,10 @@ export class DueMessages implements DeliverySink {
     return copies.length === 0 ? [] : [...copies, this.#records.toMoved(sequence, intent, { stored })];
   }
 
-  /** Puts a message with several copies behind those that wait for room. It gets no intent yet, because those would fill the reserve. */
+  /**
+   * Puts a message with several copies behind those that wait for room. It gets no intent yet, because those would fill
+   * the reserve.
+   */
   async #joinsBacklog(due: DueMessage, target: Target): Promise<boolean> {
     const stored = due.neededBytes === undefined ? await this.#store.get({ seq: due.sequence }) : undefined;
     const copies = stored === undefined ? [] : target.copies(readMessage(stored.payload));

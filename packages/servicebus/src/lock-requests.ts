@@ -1,5 +1,5 @@
-// Uses a message lock by its token, on any gateway. The gateway that holds the lock carries out the request. If none holds it,
-// because that gateway has ended, the asking one adopts the lock.
+// Uses a message lock by its token, on any gateway. The gateway that holds the lock carries out the request. If none
+// holds it, because that gateway has ended, the asking one adopts the lock.
 import { ACCEPTED, decodeValue, encodeValue, type Outcome, toComposite, toDescribed } from "@amqp/codec10";
 import type { Entities, Node } from "./entities/entities.ts";
 import type { LockRequest } from "./nats/announcements.ts";
@@ -14,8 +14,9 @@ export function toAction(outcome: Outcome): Pick<LockRequest, "action" | "outcom
 }
 
 /**
- * Resolves to the lock if this gateway has it now, to true if another gateway has carried out the request, and to false if the lock
- * was lost. @throws JetStreamError if that is unknown
+ * Resolves to the lock if this gateway has it now, to true if another gateway has carried out the request, and to false
+ * if the lock was lost.
+ * @throws JetStreamError if that is unknown
  */
 export async function findOrRelay(
   store: Store,

@@ -1,4 +1,5 @@
-// Periodic background work: binds exchanges declared on other gateways, finishes large writes, recovers stranded messages and deletes idle entities.
+// Periodic background work: binds exchanges declared on other gateways, finishes large writes, recovers stranded
+// messages and deletes idle entities.
 
 import type { Gateways } from "@amqp/core/ports";
 import { TaskStatus } from "@amqp/jetstream/util";

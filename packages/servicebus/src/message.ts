@@ -1,5 +1,5 @@
-// The stored and the delivered form of a Service Bus message. It is stored as its AMQP bytes. The service's own values (sequence
-// number, enqueued time, lock expiry) are message annotations, written anew for each delivery.
+// The stored and the delivered form of a Service Bus message. It is stored as its AMQP bytes. The service's own values
+// (sequence number, enqueued time, lock expiry) are message annotations, written anew for each delivery.
 
 import { randomUUID } from "node:crypto";
 import {
@@ -55,7 +55,10 @@ export const MAX_HEADER_TTL_MS = 0xffff_ffff;
 /** The end of the year 9999, the latest time that .NET can represent. */
 export const MAX_EXPIRY_MS = 253_402_300_799_999;
 
-/** Decodes two sections only once: each subscription's rules read the properties, and each step of a delivery the header. */
+/**
+ * Decodes two sections only once: each subscription's rules read the properties, and each step of a delivery the
+ * header.
+ */
 class DecodedMessage extends Message {
   readonly #header: Message["header"] = super.header;
   readonly #properties: Message["properties"] = super.properties;
@@ -69,7 +72,10 @@ class DecodedMessage extends Message {
   }
 }
 
-/** Accepts any order: JavaScript's client writes the footer before the body, and Python's the delivery annotations last. @throws CodecError */
+/**
+ * Accepts any order: JavaScript's client writes the footer before the body, and Python's the delivery annotations last.
+ * @throws CodecError
+ */
 function readSections(octets: Uint8Array): Message {
   try {
     return new DecodedMessage(octets);
@@ -223,7 +229,10 @@ export function toDelivered(read: Message, stored: Facts): readonly Uint8Array[]
   return [...pieces.slice(0, -1), properties, changed.slice("application-properties", "footer")];
 }
 
-/** Azure names the source of a dead letter only after it was forwarded, and in lower case. It is always stored, for operators. */
+/**
+ * Azure names the source of a dead letter only after it was forwarded, and in lower case. It is always stored, for
+ * operators.
+ */
 function withShownSource(annotations: Entries | undefined, { isDeadLetter }: Facts): Entries | undefined {
   return annotations?.flatMap(([name, value]): Entries => {
     if (textOf(name) === ANNOTATION.firstEnqueuedTime) return [];

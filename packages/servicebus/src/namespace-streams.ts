@@ -1,5 +1,5 @@
-// The streams of the namespaces that have their own. Every gateway keeps all of them open: scheduled messages need no client,
-// and the key of a single entity does not name its namespace.
+// The streams of the namespaces that have their own. Every gateway keeps all of them open: scheduled messages need no
+// client, and the key of a single entity does not name its namespace.
 
 import { decodePlacement, NAMESPACE_ROOT, type Placement, tenantStreamName } from "@amqp/core/nats";
 import { BOOT_WAIT_MS, childLogger, openEventually } from "@amqp/core/ports";

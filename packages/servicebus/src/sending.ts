@@ -1,4 +1,5 @@
-// Checks the messages that a client sends, by a link, a schedule, a transaction or HTTP, and turns them into the copies to store.
+// Checks the messages that a client sends, by a link, a schedule, a transaction or HTTP, and turns them into the copies
+// to store.
 
 import { ErrorCondition, type Message } from "@amqp/codec10";
 import { natsNow } from "@amqp/jetstream/util";
@@ -28,8 +29,9 @@ export interface StateWrite extends NewMessage {
 export type Write = SentMessage | StateWrite;
 
 /**
- * The messages of one request as they are stored, or the error for the first one that the entity, or the chosen tier of Azure, does
- * not take. Sizes are those that the client has sent. @throws CodecError
+ * The messages of one request as they are stored, or the error for the first one that the entity, or the chosen tier of
+ * Azure, does not take. Sizes are those that the client has sent.
+ * @throws CodecError
  */
 export function accept(
   target: Target,

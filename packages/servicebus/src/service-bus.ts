@@ -1,4 +1,5 @@
-// Azure Service Bus on JetStream: what clients of Microsoft's SDKs find on the AMQP 1.0 port, beside queues and exchanges.
+// Azure Service Bus on JetStream: what clients of Microsoft's SDKs find on the AMQP 1.0 port, beside queues and
+// exchanges.
 //
 // How the parts fit:
 //   service-bus.ts    opens the parts, and implements the port `Nodes` of amqp10/
@@ -9,8 +10,8 @@
 //   descriptions/     the names, properties and rules of entities, without I/O
 //   auth/             sas.ts and identities.ts verify tokens, authorizations.ts tracks a connection's rights
 //   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
-//                     $cbs (cbs.ts) and $management (management.ts); commit.ts commits a transaction; jms-entities.ts creates the
-//                     entities of JMS clients; jobs.ts tells a stop which locks to wait for
+//                     $cbs (cbs.ts) and $management (management.ts); commit.ts commits a transaction; jms-entities.ts
+//                     creates the entities of JMS clients; jobs.ts tells a stop which locks to wait for
 //   operations/       the operations of $management
 //   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients
@@ -33,7 +34,8 @@
 //   nats/voided-tokens.ts the lock tokens whose settlement has failed, on `amqp-sb.$voided.<gateway>`
 //   nats/write-kinds.ts the storage that each kind of write may use
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
-//                     records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages; `used` the last use
+//                     records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages; `used` the
+//                     last use
 
 import type { Gateways, StreamState, VirtualHost } from "@amqp/core/ports";
 import type { ConnectionNodes, NodeConnection, Nodes } from "@amqp/protocols/shared";

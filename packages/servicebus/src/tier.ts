@@ -1,4 +1,5 @@
-// What Azure's Standard tier refuses in messages and transactions, although the gateway could serve it. See also descriptions/tier.ts.
+// What Azure's Standard tier refuses in messages and transactions, although the gateway could serve it. See also
+// descriptions/tier.ts.
 import { ErrorCondition, encodeValue, type Message, textOf, type Value } from "@amqp/codec10";
 import { topLevelOf } from "./descriptions/addresses.ts";
 import { Topic } from "./entities/topic.ts";

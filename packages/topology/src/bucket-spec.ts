@@ -2,8 +2,8 @@
 import type { StreamSpec } from "@amqp/jetstream";
 
 /**
- * How long a marker stays after an expiry or a sweep. Longer than any connection survives in silence: a watch that sleeps
- * past it is cut off by the server and replays.
+ * How long a marker stays after an expiry or a sweep. Longer than any connection survives in silence: a watch that
+ * sleeps past it is cut off by the server and replays.
  */
 export const MARKER_TTL_MS: number = 60 * 60 * 1_000;
 

@@ -1,8 +1,9 @@
 /**
  * The keys of the topology bucket, encoded and decoded.
  *
- * A key is the identity of an entity, so its spelling never changes, while a record may gain fields. Keys and records identify
- * queues and exchanges by their words (`toWord` of the translator): one subject token each, whatever name clients use.
+ * A key is the identity of an entity, so its spelling never changes, while a record may gain fields. Keys and records
+ * identify queues and exchanges by their words (`toWord` of the translator): one subject token each, whatever name
+ * clients use.
  */
 import { createHash } from "node:crypto";
 
@@ -49,8 +50,8 @@ export function queueKey(queue: string): string {
 }
 
 /**
- * The key of a binding: `b.<queue>.<exchange>.k<binding key in base64url>`, followed by `.<hash>` of its arguments if it has
- * any. Without the `k`, an empty binding key would leave an empty last token, which is invalid in a key.
+ * The key of a binding: `b.<queue>.<exchange>.k<binding key in base64url>`, followed by `.<hash>` of its arguments if
+ * it has any. Without the `k`, an empty binding key would leave an empty last token, which is invalid in a key.
  */
 export function bindingKey(place: BindingPlace): string {
   const key = Buffer.from(place.key, "utf8").toString("base64url");

@@ -1,8 +1,8 @@
 /**
  * A lease: a key of the bucket that belongs to this process for as long as it keeps renewing it, and expires by itself.
  *
- * Leases mark a gateway as alive (its exclusive queues live as long) and elect the leader. A lease that has lapsed is never
- * renewed, so two processes never hold one key.
+ * Leases mark a gateway as alive (its exclusive queues live as long) and elect the leader. A lease that has lapsed is
+ * never renewed, so two processes never hold one key.
  *
  * States: held → lapsed (its time was up, or another process wrote the key), or held → released.
  */
@@ -13,7 +13,9 @@ import { encodeRecord } from "./records.ts";
 export interface LeaseOptions {
   /** How long it outlives its last refresh, milliseconds: 3,000 if not given; 1,000 (JetStream's least) to 5,000. */
   readonly ttl?: number;
-  /** While writes to the bucket are slow, the time to live grows up to this many milliseconds. By default it is fixed. */
+  /**
+   * While writes to the bucket are slow, the time to live grows up to this many milliseconds. By default it is fixed.
+   */
   readonly maxTtl?: number;
   /** The time to live that the present load needs, in milliseconds. It applies between `ttl` and `maxTtl`. */
   neededTtl?(): number;
@@ -34,7 +36,9 @@ const SAFETY_MARGIN_RATIO = 0.1;
 /** The time to live covers this many of the slowest recent writes. */
 const WRITES_PER_TTL = 10;
 const SLOW_WRITE_HALF_LIFE_MS = 10_000;
-/** The slowest recent write of any lease on a bucket, so that the successor of a lapsed lease starts with enough time. */
+/**
+ * The slowest recent write of any lease on a bucket, so that the successor of a lapsed lease starts with enough time.
+ */
 const slowWrites: WeakMap<Bucket, { readonly duration: number; readonly at: number }> = new WeakMap();
 
 function slowestWrite(bucket: Bucket): number {
@@ -73,10 +77,10 @@ export class Lease {
   }
 
   /**
-   * Takes a free key with a time to live and keeps refreshing it; "conflict" if another process holds it. The value must be
-   * unique to this holder (include its id), because it identifies a write of unknown outcome. Rejects if JetStream does not
-   * answer; a retry with the same value takes over the key that the first attempt may have written. Throws a RangeError for a
-   * ttl outside 1,000 to 5,000, unless the lease `requires` something else.
+   * Takes a free key with a time to live and keeps refreshing it; "conflict" if another process holds it. The value
+   * must be unique to this holder (include its id), because it identifies a write of unknown outcome. Rejects if
+   * JetStream does not answer; a retry with the same value takes over the key that the first attempt may have written.
+   * Throws a RangeError for a ttl outside 1,000 to 5,000, unless the lease `requires` something else.
    */
   static async take(bucket: Bucket, key: string, value: object, options: LeaseOptions): Promise<Lease | "conflict"> {
     const ttl = options.ttl ?? DEFAULT_TTL_MS;
@@ -105,7 +109,10 @@ export class Lease {
     return false;
   }
 
-  /** Ends the lease if a watch found its key gone at a revision after the latest refresh, as when NATS's clock has stepped forward. */
+  /**
+   * Ends the lease if a watch found its key gone at a revision after the latest refresh, as when NATS's clock has
+   * stepped forward.
+   */
   missingAt(revision: number): void {
     if (revision > this.#revision) this.#lapse();
   }
@@ -176,7 +183,8 @@ export class Lease {
 }
 
 /**
- * Writes the key over that revision. If `mayRepeat` still holds, also over a later write of this holder whose answer was lost.
+ * Writes the key over that revision. If `mayRepeat` still holds, also over a later write of this holder whose answer
+ * was lost.
  */
 async function write(
   bucket: Bucket,

@@ -52,8 +52,9 @@ const MANIFEST_MAX_AGE_MS = 60_000;
 const EXPIRING_MARKER = { "KV-Operation": "PURGE", "Nats-TTL": `${MARKER_TTL_MS / 1_000}s` } as const;
 
 /**
- * Opens the topology bucket, or creates it: file storage, one revision per key, and keys that can expire and leave a marker. An
- * existing bucket without expiry is updated in place. Rejects with an error that names the remedy if the bucket cannot be used.
+ * Opens the topology bucket, or creates it: file storage, one revision per key, and keys that can expire and leave a
+ * marker. An existing bucket without expiry is updated in place. Rejects with an error that names the remedy if the
+ * bucket cannot be used.
  */
 export async function openBucket(connection: NatsClient, options: BucketOptions = {}): Promise<Bucket> {
   const { name = "amqp", replicas, domain, timeout = DEFAULT_TIMEOUT_MS, send } = options;
@@ -95,7 +96,9 @@ class KvBucket implements Bucket {
   readonly #prefix: string;
   /** Where to publish to: in another domain behind its API's prefix. */
   readonly #writePrefix: string;
-  /** Ten thousand bindings at once must not time out in the server's queue, which would leave their outcomes unknown. */
+  /**
+   * Ten thousand bindings at once must not time out in the server's queue, which would leave their outcomes unknown.
+   */
   readonly #window = new Limiter(MAX_CONCURRENT_WRITES);
   /** The keys deleted last by this process, with the revisions of their markers. */
   readonly #deleted = new Map<string, number>();
@@ -201,7 +204,8 @@ class KvBucket implements Bucket {
 
   /**
    * Reads the bucket's last revision.
-   * Rejects if the bucket was purged, so that no reader takes its queues for deleted. Only a purge removes the manifest.
+   * Rejects if the bucket was purged, so that no reader takes its queues for deleted. Only a purge removes the
+   * manifest.
    */
   async lastRevision(): Promise<number> {
     const whole = this.#whole;

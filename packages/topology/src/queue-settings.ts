@@ -1,6 +1,7 @@
 /**
- * Every setting of a queue, declared once. The reader of records, the arguments, the validation of policies, their merge with the
- * arguments, the comparison of a redeclaration, and the check for the RabbitMQ profile are all derived from this table.
+ * Every setting of a queue, declared once. The reader of records, the arguments, the validation of policies, their
+ * merge with the arguments, the comparison of a redeclaration, and the check for the RabbitMQ profile are all derived
+ * from this table.
  */
 import { toWord } from "@amqp/translator";
 import { parseAge } from "./age.ts";
@@ -191,7 +192,10 @@ export function toQueueSettings({ deadLetter, ...others }: QueuePolicy = {}): Qu
   return { ...others, ...(deadLetter && { deadLetterExchange: deadLetter.exchange, ...key }) };
 }
 
-/** The form in which a record has these settings. A field of the wrong type counts as absent, so that the queue stays usable. */
+/**
+ * The form in which a record has these settings. A field of the wrong type counts as absent, so that the queue stays
+ * usable.
+ */
 export function toQueuePolicy(settings: Partial<Record<keyof QueueSettings, unknown>>): QueuePolicy {
   const present = queueSettings().filter(([field, { value }]) => isStored(value, settings[field]));
   const valid: QueueSettings = Object.fromEntries(present.map(([field]) => [field, settings[field]]));

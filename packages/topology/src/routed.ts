@@ -1,4 +1,7 @@
-/** Routed bindings: those that no NATS filter expresses. They have no intervals, because the gateway applies them at each publish. */
+/**
+ * Routed bindings: those that no NATS filter expresses. They have no intervals, because the gateway applies them at
+ * each publish.
+ */
 import type { Named } from "@amqp/translator";
 import type { Stored } from "./entities.ts";
 import { bindingKey } from "./keys.ts";

@@ -1,8 +1,8 @@
 /**
  * Decides whether any ready queue takes a message that is published now to an exchange with a subject.
  *
- * An index over the open bindings of all queues, for mandatory publishes. `intervals.ts` looks at one queue, and at closed
- * bindings too.
+ * An index over the open bindings of all queues, for mandatory publishes. `intervals.ts` looks at one queue, and at
+ * closed bindings too.
  */
 import { FilterIndex } from "@amqp/translator";
 import { Cache } from "@amqp/util";
@@ -27,7 +27,9 @@ export class Routes {
   /** Exchange → subject → the answer. */
   readonly #caches = new Map<string, Cache<boolean>>();
 
-  /** `counts` says whether an open interval belongs to the current queue and exchange of its names, and both are ready. */
+  /**
+   * `counts` says whether an open interval belongs to the current queue and exchange of its names, and both are ready.
+   */
   constructor(root: string, counts: (open: Open) => boolean) {
     this.#root = root;
     this.#counts = counts;

@@ -32,7 +32,10 @@ export interface VirtualHostMetadata {
   readonly maxQueues?: number;
 }
 
-/** A runtime parameter of RabbitMQ's HTTP API, such as a shovel. A global parameter has an empty `component` and `vhost`. */
+/**
+ * A runtime parameter of RabbitMQ's HTTP API, such as a shovel. A global parameter has an empty `component` and
+ * `vhost`.
+ */
 export interface Parameter {
   readonly component: string;
   readonly vhost: string;

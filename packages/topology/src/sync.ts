@@ -1,19 +1,21 @@
 /**
  * Catching up with the bucket as it is now, shared by all callers of one tick. Needed before every negative answer.
  *
- * Each caller is answered by a request that was sent after its call: otherwise a change that another gateway has already
- * confirmed could still be missing here.
+ * Each caller is answered by a request that was sent after its call: otherwise a change that another gateway has
+ * already confirmed could still be missing here.
  */
 import { ELECTION_TIMEOUT_MS } from "@amqp/jetstream";
 import { BucketSilent } from "./bucket.ts";
 
-/** How long the bucket's leader may stay behind a seen revision without progress: a new leader may be reading its log. */
+/**
+ * How long the bucket's leader may stay behind a seen revision without progress: a new leader may be reading its log.
+ */
 const LAGGING_LEADER_TIMEOUT_MS = 5_000;
 const RETRY_DELAY_MS = 100;
 
 /**
- * The bucket's latest revision, waiting out an election among its servers. A revision below `seen` is returned only if it
- * persists: then the bucket was rolled back.
+ * The bucket's latest revision, waiting out an election among its servers. A revision below `seen` is returned only if
+ * it persists: then the bucket was rolled back.
  */
 export async function latestRevision(
   lastRevision: () => Promise<number>,

@@ -1,4 +1,5 @@
-// What the mirror must answer, said in the simplest way: the records as they were written last, looked through each time.
+// What the mirror must answer, said in the simplest way: the records as they were written last, looked through each
+// time.
 import {
   antichain,
   type ExchangeKind,

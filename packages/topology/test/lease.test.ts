@@ -14,7 +14,8 @@ function held(lease: Lease | "conflict"): Lease {
   return lease;
 }
 
-// NATS expires a lease's key by its own clock, so these tests take real time. They run side by side, each with its own key.
+// NATS expires a lease's key by its own clock, so these tests take real time. They run side by side, each with its own
+// key.
 describe.concurrent("Lease", () => {
   let server: NatsServer;
   let bucket: Bucket;

@@ -1,6 +1,7 @@
 /**
- * Reduces filters to an antichain: the same union, without filters that another one covers. A queue's consumer needs this,
- * because JetStream refuses a filter that is a subset of another (error 10138), although it accepts partial overlaps.
+ * Reduces filters to an antichain: the same union, without filters that another one covers. A queue's consumer needs
+ * this, because JetStream refuses a filter that is a subset of another (error 10138), although it accepts partial
+ * overlaps.
  */
 
 interface Node {
@@ -81,7 +82,9 @@ function insert(root: Node, filter: string): void {
   node.filter = filter;
 }
 
-/** Whether a filter below `node`, other than the filter itself, holds everything that the words from `position` on do. */
+/**
+ * Whether a filter below `node`, other than the filter itself, holds everything that the words from `position` on do.
+ */
 function isCovered(node: Node, words: readonly string[], position: number, self: string): boolean {
   const word = words[position];
   if (word === undefined) return node.filter !== undefined && node.filter !== self;

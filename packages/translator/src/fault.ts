@@ -1,8 +1,8 @@
 /**
- * The refusals of this package. An untranslatable name, kind or key is returned as a value, never thrown: the broker adds the
- * reply code's name in front ("PRECONDITION_FAILED - ") and closes the channel with it. Every text says which rule was broken
- * and what to do instead (HIP §4), and leaves room for that prefix in the 255 octets of an AMQP short string, whatever the
- * client sent.
+ * The refusals of this package. An untranslatable name, kind or key is returned as a value, never thrown: the broker
+ * adds the reply code's name in front ("PRECONDITION_FAILED - ") and closes the channel with it. Every text says which
+ * rule was broken and what to do instead (HIP §4), and leaves room for that prefix in the 255 octets of an AMQP short
+ * string, whatever the client sent.
  */
 
 /** A refusal, returned in place of the translation. */

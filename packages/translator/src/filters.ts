@@ -1,6 +1,6 @@
 /**
- * Translates a binding into the filter subjects that match exactly its messages: the table of HIP §2.1. A binding without an
- * exact filter is refused with 540, never approximated: a wrong delivery is worse than a refusal.
+ * Translates a binding into the filter subjects that match exactly its messages: the table of HIP §2.1. A binding
+ * without an exact filter is refused with 540, never approximated: a wrong delivery is worse than a refusal.
  */
 import { type Fault, isFault, refuse, refuseWithoutProfile } from "./fault.ts";
 import { type ExchangeKind, isRoutedKind } from "./names.ts";
@@ -31,7 +31,9 @@ export function toFilters(
   return kind === "direct" ? [`${prefix}.${toWords(bindingKey)}`] : topicFilters(prefix, bindingKey);
 }
 
-/** The filter of a queue's implicit binding to the default exchange under its own name, derived, never stored (HIP §2). */
+/**
+ * The filter of a queue's implicit binding to the default exchange under its own name, derived, never stored (HIP §2).
+ */
 export function implicitFilter(queue: string, root: string = ROOT): string {
   return `${root}._.${toWords(queue)}`;
 }

@@ -1,6 +1,6 @@
 /**
- * The two matching rules: NATS's for filters and subjects, and AMQP's for binding and routing keys. They share no code, so that
- * tests can check this package's invariant: a filter matches the subject exactly when AMQP matches the key.
+ * The two matching rules: NATS's for filters and subjects, and AMQP's for binding and routing keys. They share no code,
+ * so that tests can check this package's invariant: a filter matches the subject exactly when AMQP matches the key.
  */
 import type { ExchangeKind } from "./names.ts";
 
@@ -28,9 +28,10 @@ export function matches(filter: string, subject: string): boolean {
 }
 
 /**
- * Whether a binding of this kind takes a routing key, by AMQP's own rule: direct is equality, other kinds ignore the key, but in
- * a topic `*` is exactly one word and `#`, wherever it stands, zero words or more; the empty key has no word at all, so
- * that `*` does not match it and `#` does. Never more than the product of both lengths in steps. AMQP 3.1.3.
+ * Whether a binding of this kind takes a routing key, by AMQP's own rule: direct is equality, other kinds ignore the
+ * key, but in a topic `*` is exactly one word and `#`, wherever it stands, zero words or more; the empty key has no
+ * word at all, so that `*` does not match it and `#` does. Never more than the product of both lengths in steps. AMQP
+ * 3.1.3.
  */
 export function keyMatches(kind: ExchangeKind, bindingKey: string, routingKey: string): boolean {
   switch (kind) {

@@ -1,9 +1,9 @@
 /**
  * The names of queues and exchanges, and the kinds of exchanges.
  *
- * A name is ONE word of subjects, consumer names and bucket keys, since a dot in it would make exchange `a` with key `b.c`
- * and exchange `a.b` with key `c` one subject (HIP §2). A name of `A-Z a-z 0-9 _ -` is its own word; in any other `=XX`
- * stands for each octet that is none of these. Whether clients may use such names is for `strict.ts` to say.
+ * A name is ONE word of subjects, consumer names and bucket keys, since a dot in it would make exchange `a` with key
+ * `b.c` and exchange `a.b` with key `c` one subject (HIP §2). A name of `A-Z a-z 0-9 _ -` is its own word; in any other
+ * `=XX` stands for each octet that is none of these. Whether clients may use such names is for `strict.ts` to say.
  */
 import { type Fault, octetsOf, refuse, refuseWithoutProfile } from "./fault.ts";
 import { escapeOctets, textFault, unescapeOctets } from "./words.ts";
@@ -61,8 +61,8 @@ export function isWord(what: Named, text: string): boolean {
 }
 
 /**
- * Why a name can have no word (406), or undefined: it is empty, holds control characters or malformed text, or its word is
- * longer than `octets`.
+ * Why a name can have no word (406), or undefined: it is empty, holds control characters or malformed text, or its word
+ * is longer than `octets`.
  */
 export function checkWord(what: Named, name: string, octets: number = WORD_OCTETS): Fault | undefined {
   const subject = `${what} name `;

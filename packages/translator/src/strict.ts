@@ -1,6 +1,7 @@
 /**
  * Checks names and keys against HIP §2 and §2.1: names of one plain word, literal routing keys, and only whole words as
- * wildcards. Others can be translated too (`names.ts`, `words.ts`), so each refusal names the gateway setting that allows them.
+ * wildcards. Others can be translated too (`names.ts`, `words.ts`), so each refusal names the gateway setting that
+ * allows them.
  */
 import { type Fault, refuse, refuseWithoutProfile } from "./fault.ts";
 import type { ExchangeKind, Named } from "./names.ts";

@@ -1,11 +1,11 @@
 /**
- * Exchange and routing key to the subject a message is stored under, and back (HIP §2). The map is injective: no two pairs
- * share a subject, which is why names are one word and keys literal. It runs at every publish (callers cache the result by
- * pair) and at every delivery.
+ * Exchange and routing key to the subject a message is stored under, and back (HIP §2). The map is injective: no two
+ * pairs share a subject, which is why names are one word and keys literal. It runs at every publish (callers cache the
+ * result by pair) and at every delivery.
  *
- * Lengths: NATS closes the connection on which a subject is longer than its control line (4,096 octets by default). The root,
- * an exchange's word and a key of 255 octets, each spelled by three at most, stay far below. Headers and AMQP 1.0 can carry
- * longer keys, which are refused.
+ * Lengths: NATS closes the connection on which a subject is longer than its control line (4,096 octets by default). The
+ * root, an exchange's word and a key of 255 octets, each spelled by three at most, stay far below. Headers and AMQP 1.0
+ * can carry longer keys, which are refused.
  */
 import { type Fault, isFault, octetsOf, refuse } from "./fault.ts";
 import { isWord, toName, toWord } from "./names.ts";
@@ -20,7 +20,8 @@ const MAX_KEY_OCTETS = 255;
 /**
  * The subject that a message published to `exchange` under `routingKey` is stored at: `amqp.<exchange>.<key>`. The
  * default exchange `""` is the word `_`; an empty key is spelled by leaving the word out. UTF-8 keys are legal.
- * Returns 406 for control characters in the exchange, malformed text and a key of more than 255 octets. Injective; {@link fromSubject} is its inverse. HIP §2.
+ * Returns 406 for control characters in the exchange, malformed text and a key of more than 255 octets. Injective;
+ * {@link fromSubject} is its inverse. HIP §2.
  */
 export function toSubject(exchange: string, routingKey: string, root: string = ROOT): string | Fault {
   const prefix = toPrefix(exchange, root);
@@ -56,8 +57,8 @@ export function toWords(key: string): string {
 
 /**
  * The exchange and routing key that a subject stands for. It inverts {@link toSubject}, and reads what a native NATS
- * publisher chose besides (a word such as `a*`, which NATS takes literally). Undefined for what no AMQP delivery can name:
- * another tree, a word that is no exchange's, a key of more than 255 octets.
+ * publisher chose besides (a word such as `a*`, which NATS takes literally). Undefined for what no AMQP delivery can
+ * name: another tree, a word that is no exchange's, a key of more than 255 octets.
  */
 export function fromSubject(
   subject: string,

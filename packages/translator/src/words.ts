@@ -2,8 +2,8 @@
  * The words of a routing or binding key as subject words, and back.
  *
  * A key that HIP §2 allows is its own spelling. In any other key `#XX` stands for an octet that no literal subject word
- * holds (whitespace, a control character, `*`, `#`, `>`), and `#` alone for an empty word. No allowed key has a `#`, so no two keys share a
- * spelling, and none that is allowed changes its own.
+ * holds (whitespace, a control character, `*`, `#`, `>`), and `#` alone for an empty word. No allowed key has a `#`, so
+ * no two keys share a spelling, and none that is allowed changes its own.
  */
 import { type Fault, refuse } from "./fault.ts";
 

@@ -122,8 +122,9 @@ describe("antichain", () => {
     );
   });
 
-  // Shapes that a pairwise comparison (100 million pairs) takes half a minute for. It must cost less than a hundredth of
-  // that: less than nine times the comparison of every thirtieth with each other, which are a nine-hundredth of the pairs.
+  // Shapes that a pairwise comparison (100 million pairs) takes half a minute for. It must cost less than a hundredth
+  // of that: less than nine times the comparison of every thirtieth with each other, which are a nine-hundredth of the
+  // pairs.
   it.each([
     ["literals", (i: number) => `amqp.t.user.${i}`],
     ["wildcards in every place", (i: number) => `amqp.t.${i % 97}.*.${i}.${i % 3 ? "*" : ">"}`],

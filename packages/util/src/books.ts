@@ -1,8 +1,8 @@
 /**
  * The books of a process: what the broker counts up and down, and the assertions that have failed.
  *
- * Each count also adds to the total of its kind, which outlives the count's owner. A count that is not returned therefore shows once the
- * gateway has stopped, where the test harness requires every total to be zero.
+ * Each count also adds to the total of its kind, which outlives the count's owner. A count that is not returned
+ * therefore shows once the gateway has stopped, where the test harness requires every total to be zero.
  */
 
 /** The counts that are zero while the gateway has no client. */

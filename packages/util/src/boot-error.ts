@@ -1,6 +1,6 @@
 /**
- * Why the gateway cannot start: one line with the failure and its remedy. It is logged once, and the process exits with code 1.
- * Any other error is a bug and is logged with its stack.
+ * Why the gateway cannot start: one line with the failure and its remedy. It is logged once, and the process exits with
+ * code 1. Any other error is a bug and is logged with its stack.
  */
 export class BootError extends Error {
   override readonly name = "BootError";

@@ -1,6 +1,6 @@
 /**
- * One budget for the caches whose number grows with connections, channels, queues or exchanges. When it is spent, the caches that
- * were filled first are emptied. That is always correct, because an owner can compute each entry again.
+ * One budget for the caches whose number grows with connections, channels, queues or exchanges. When it is spent, the
+ * caches that were filled first are emptied. That is always correct, because an owner can compute each entry again.
  */
 import type { Count } from "./books.ts";
 
@@ -44,7 +44,10 @@ export class CacheShare {
     this.#count = count;
   }
 
-  /** Makes room for an entry whose texts have this size. Call it before adding the entry, because it may empty this cache too. */
+  /**
+   * Makes room for an entry whose texts have this size. Call it before adding the entry, because it may empty this
+   * cache too.
+   */
   reserve(textBytes: number): void {
     for (const oldest of totalBytes + textBytes + ENTRY_BYTES + CACHE_BYTES > MAX_CACHE_BYTES ? accounts : []) {
       oldest.share.deref()?.clear();

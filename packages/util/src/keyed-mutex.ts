@@ -1,8 +1,8 @@
 /**
  * A mutex by key: tasks of one key run one after another, in order.
  *
- * Every change of a queue or an exchange runs under its key. Binds of one queue that wait beside each other are done in one
- * batch, since they need only one update of its consumer.
+ * Every change of a queue or an exchange runs under its key. Binds of one queue that wait beside each other are done in
+ * one batch, since they need only one update of its consumer.
  */
 import { sleep } from "./wait.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The time for which something exists, such as a gateway or a watch, with the timers that belong to it. No timer starts or fires after
- * the end, and none keeps the process alive.
+ * The time for which something exists, such as a gateway or a watch, with the timers that belong to it. No timer starts
+ * or fires after the end, and none keeps the process alive.
  */
 
 import { setMaxListeners } from "node:events";
@@ -66,8 +66,8 @@ export class Lifetime {
   }
 
   /**
-   * Runs the task again and again, with a pause before each run. An asynchronous task must not reject, and may resolve to the length of
-   * the next pause. Returns a function that ends the repetition.
+   * Runs the task again and again, with a pause before each run. An asynchronous task must not reject, and may resolve
+   * to the length of the next pause. Returns a function that ends the repetition.
    */
   every(intervalMs: number, task: () => unknown): () => void {
     const repetition = new Lifetime(this);

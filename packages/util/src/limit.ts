@@ -37,7 +37,10 @@ export class Limiter {
   }
 }
 
-/** Starts `work` for the items in their order, at most `limit` at a time. Rejects with the first failure; the other items go on. */
+/**
+ * Starts `work` for the items in their order, at most `limit` at a time. Rejects with the first failure; the other
+ * items go on.
+ */
 export async function forEachConcurrently<T>(
   items: Iterable<T>,
   limit: number,

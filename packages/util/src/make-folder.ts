@@ -3,8 +3,8 @@ import { existsSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 
 /**
- * Node.js's `recursive` option loops forever if mkdir inside an existing folder reports that the folder is missing, as `/proc`
- * does and automounted folders can. The process then ignores signals.
+ * Node.js's `recursive` option loops forever if mkdir inside an existing folder reports that the folder is missing, as
+ * `/proc` does and automounted folders can. The process then ignores signals.
  */
 export function makeFolder(folder: string, mode = 0o777): void {
   if (existsSync(folder)) return;

@@ -1,4 +1,7 @@
-/** Retrying with backoff. For work that no caller waits for, use `untilDone` of `@amqp/jetstream/util`, which also reports persistent failures. */
+/**
+ * Retrying with backoff. For work that no caller waits for, use `untilDone` of `@amqp/jetstream/util`, which also
+ * reports persistent failures.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 export interface Backoff {

@@ -1,11 +1,14 @@
 /**
- * Spreads work whose size a client chooses over several turns of the event loop, so that other clients are served and leases are
- * renewed in between. Small work runs at once. All users of an instance share its budget, and take turns.
+ * Spreads work whose size a client chooses over several turns of the event loop, so that other clients are served and
+ * leases are renewed in between. Small work runs at once. All users of an instance share its budget, and take turns.
  */
 import { Fifo } from "./fifo.ts";
 import { atMost } from "./wait.ts";
 
-/** An item is a message, which takes some microseconds. A larger slice lengthens the pause of other clients, and saves few turns. */
+/**
+ * An item is a message, which takes some microseconds. A larger slice lengthens the pause of other clients, and saves
+ * few turns.
+ */
 const SLICE_ITEMS = 4_096;
 /** A later slice also ends after this long, because each item takes many times longer while V8 marks a large heap. */
 const SLICE_MS = 5;
@@ -49,7 +52,9 @@ export class Slices {
     this.#schedule();
   }
 
-  /** Delays the next slice until the receiver of the work has caught up. `catchUp` is not called during another hold. */
+  /**
+   * Delays the next slice until the receiver of the work has caught up. `catchUp` is not called during another hold.
+   */
   hold(catchUp: () => Promise<unknown>): void {
     if (this.#hold !== "none") return;
     this.#hold = "waiting";
@@ -59,7 +64,10 @@ export class Slices {
     });
   }
 
-  /** Counts an item that was handed to a receiver, and calls {@link hold} once for each slice of such items, whoever sent them. */
+  /**
+   * Counts an item that was handed to a receiver, and calls {@link hold} once for each slice of such items, whoever
+   * sent them.
+   */
   pace(catchUp: () => Promise<unknown>): void {
     if (++this.#handedOn % SLICE_ITEMS === 0) this.hold(catchUp);
   }

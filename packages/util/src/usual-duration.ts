@@ -1,6 +1,7 @@
 /**
- * The duration on which periodic work bases its pause. One slow round has usually waited for NATS, as during an election. That is
- * no load, and a pause in proportion to it would last for minutes. So only the second slow round in a row counts in full.
+ * The duration on which periodic work bases its pause. One slow round has usually waited for NATS, as during an
+ * election. That is no load, and a pause in proportion to it would last for minutes. So only the second slow round in a
+ * row counts in full.
  */
 export class UsualDuration {
   readonly #plausibleMs: number;

@@ -3,7 +3,9 @@ import { setImmediate, setTimeout as timeout } from "node:timers/promises";
 
 const POLL_INTERVAL_MS = 10;
 
-/** A pause within work that a caller awaits. Rejects if the signal ends it. Background work sleeps on its `Lifetime`. */
+/**
+ * A pause within work that a caller awaits. Rejects if the signal ends it. Background work sleeps on its `Lifetime`.
+ */
 export function sleep(
   delayMs: number,
   signal?: AbortSignal,

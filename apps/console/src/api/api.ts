@@ -1,6 +1,6 @@
 /**
- * The page's client of the management API. The login is sent only by the page: the browser never adds it itself, so no other
- * site can use it.
+ * The page's client of the management API. The login is sent only by the page: the browser never adds it itself, so no
+ * other site can use it.
  */
 import { currentLogin, dropLogin, startLogin } from "./login.ts";
 import type { ProviderSession } from "./sign-on.ts";

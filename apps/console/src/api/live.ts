@@ -3,7 +3,10 @@ import { useEffect, useState } from "preact/hooks";
 import { get, Unavailable } from "./api.ts";
 
 export interface Live<T> {
-  /** The latest response. It is cleared when the path changes, but kept until the next one arrives when only the query changes. */
+  /**
+   * The latest response. It is cleared when the path changes, but kept until the next one arrives when only the query
+   * changes.
+   */
   readonly data: T | undefined;
   /** The data belongs to the current query. */
   readonly isCurrent: boolean;
@@ -34,7 +37,9 @@ interface Known<T> {
 
 const stem = (path = ""): string => path.replace(/\?.*/s, "");
 
-/** Polls `intervalMs` milliseconds after each response, or requests once if it is 0. An undefined path makes no request. */
+/**
+ * Polls `intervalMs` milliseconds after each response, or requests once if it is 0. An undefined path makes no request.
+ */
 export function useLive<T>(path: string | undefined, intervalMs: number): Live<T> {
   const [known, setKnown] = useState<Known<T>>({});
   useEffect(() => {

@@ -1,7 +1,7 @@
 /**
- * Stores this tab's login, and shares it with the other tabs of the same page. A new tab asks the open ones for it, so it is not
- * kept after the last one closes. A login counts only while `localStorage` holds its marker, which is no secret. A logout removes
- * the marker, and so also reaches a tab that is suspended or shows another site.
+ * Stores this tab's login, and shares it with the other tabs of the same page. A new tab asks the open ones for it, so
+ * it is not kept after the last one closes. A login counts only while `localStorage` holds its marker, which is no
+ * secret. A logout removes the marker, and so also reaches a tab that is suspended or shows another site.
  */
 import type { ProviderSession } from "./sign-on.ts";
 

@@ -1,4 +1,6 @@
-/** The session at an OpenID provider: its start, the return from the provider, the renewal of its token, and its end. */
+/**
+ * The session at an OpenID provider: its start, the return from the provider, the renewal of its token, and its end.
+ */
 import { logIn } from "./api.ts";
 import { currentLogin, endLogins, onLoginChange, renewLogin, shareLogin } from "./login.ts";
 import type { SignOnClient } from "./sign-on.ts";
@@ -43,7 +45,10 @@ export async function logOut(): Promise<void> {
   if (url !== undefined) location.assign(url);
 }
 
-/** Renews the current login once. A lock selects one of the tabs, because a provider may revoke a refresh token that is used twice. */
+/**
+ * Renews the current login once. A lock selects one of the tabs, because a provider may revoke a refresh token that is
+ * used twice.
+ */
 async function renewWhenDue(): Promise<void> {
   const login = currentLogin();
   const session = login?.session;

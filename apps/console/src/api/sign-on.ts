@@ -1,4 +1,6 @@
-/** Single sign-on by the authorization code flow with PKCE. It is a bundle of its own, which the page loads on demand. */
+/**
+ * Single sign-on by the authorization code flow with PKCE. It is a bundle of its own, which the page loads on demand.
+ */
 import { ErrorResponse, type IdTokenClaims, OidcClient, type SigninResponse } from "oidc-client-ts";
 
 /** One of `sign_on.clients` in the answer to `GET /api/auth`. */

@@ -48,7 +48,10 @@ export function useSpan(longestMs: number): readonly [spanMs: number, buttons: J
   return [spanMs, buttons];
 }
 
-/** The points of the latest span. An unchanged stretch has only its ends, so the last earlier point moves to the span's start. */
+/**
+ * The points of the latest span. An unchanged stretch has only its ends, so the last earlier point moves to the span's
+ * start.
+ */
 export function lastSpan(points: readonly Point[], spanMs: number): readonly Point[] {
   const start = (points.at(-1)?.time ?? 0) - spanMs;
   const first = Math.max(0, points.findIndex(({ time = 0 }) => time > start) - 1);

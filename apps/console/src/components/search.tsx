@@ -75,7 +75,10 @@ interface Known extends Reading {
 
 const STARTED: Reading = { found: [], state: "reading", scanned: 0 };
 
-/** Reads a page of `peek`, and again after each action. A refresh keeps the previous rows until it ends, so that open ones stay open. */
+/**
+ * Reads a page of `peek`, and again after each action. A refresh keeps the previous rows until it ends, so that open
+ * ones stay open.
+ */
 export function usePeek(path: string): Reading & { readonly stop: () => void } {
   const [known, setKnown] = useState<Known>(STARTED);
   const ending = useRef(new AbortController());

@@ -1,4 +1,6 @@
-/** A form's editor for a table of values. A click adds a known key with a fitting field. `Form.object` reads the result. */
+/**
+ * A form's editor for a table of values. A click adds a known key with a fitting field. `Form.object` reads the result.
+ */
 import type { JSX } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useCapabilities } from "../api/capabilities.ts";

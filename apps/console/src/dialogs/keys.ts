@@ -1,4 +1,7 @@
-/** The keys that the forms offer. The API's schemas accept any table in these places, so a test sends it each key's example. */
+/**
+ * The keys that the forms offer. The API's schemas accept any table in these places, so a test sends it each key's
+ * example.
+ */
 import type { QueueSettingKey } from "../../../../packages/topology/src/queue-settings.ts";
 
 export type ValueType = "text" | "number" | "boolean" | "JSON" | "time";

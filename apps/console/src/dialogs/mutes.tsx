@@ -13,7 +13,10 @@ const READER_TAGS = ["policymaker", "monitoring", "administrator"];
 
 export type MutedObject = Pick<Mute, "vhost" | "type" | "name">;
 
-/** The button that mutes a warning, if it can be muted. A client comes first, because its error may name a queue that does not exist. */
+/**
+ * The button that mutes a warning, if it can be muted. A client comes first, because its error may name a queue that
+ * does not exist.
+ */
 export function MuteWarning({ trouble: { kind, labels } }: { readonly trouble: Trouble }): JSX.Element | null {
   const { mutable_warnings: kinds } = useCapabilities();
   for (const type of ["client", "queue", "exchange", "entity"] as const) {

@@ -1,4 +1,7 @@
-/** Converts between an object and the rows in which a form edits it. A row that the user leaves alone keeps its exact value. */
+/**
+ * Converts between an object and the rows in which a form edits it. A row that the user leaves alone keeps its exact
+ * value.
+ */
 import type { ValueType } from "./keys.ts";
 
 export interface Row {

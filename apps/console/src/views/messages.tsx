@@ -1,4 +1,7 @@
-/** Browses and searches the messages of a queue or Service Bus entity in pages, with its dead letters grouped by reason and origin. */
+/**
+ * Browses and searches the messages of a queue or Service Bus entity in pages, with its dead letters grouped by reason
+ * and origin.
+ */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { DeadLetterGroup as Group, DeadLetterGroups as Groups, Message } from "../api/api.ts";

@@ -24,8 +24,9 @@ const MAX_YOUNG_BYTES: number = 64 * 1024 * 1024;
 let isTuned = false;
 
 /**
- * The most that the next full collection may find alive; 0 without {@link tuneHeap}, in a process that belongs to another program. The
- * size after the previous collection would be too small, because a heap can grow fourfold in between.
+ * The most that the next full collection may find alive; 0 without {@link tuneHeap}, in a process that belongs to
+ * another program. The size after the previous collection would be too small, because a heap can grow fourfold in
+ * between.
  */
 export function usedHeapBytes(): number {
   return isTuned ? getHeapStatistics().used_heap_size : 0;
@@ -38,11 +39,11 @@ export function tuneHeap(): void {
 }
 
 /**
- * Message bodies are buffers outside V8's heap. By default V8 collects the whole heap after about every 32 MiB of them: with
- * bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/contributors/design/performance.md). The first flag makes
- * their limit grow with the memory in use, like the heap's. The second lets both grow to four times that memory, which V8
- * otherwise permits only larger heaps, so young buffers are freed before a full collection is due. A large heap, as with thousands of
- * queues, grows by less, and so do many buffers.
+ * Message bodies are buffers outside V8's heap. By default V8 collects the whole heap after about every 32 MiB of them:
+ * with bodies of 16 to 64 KiB, that was a third of the gateway's CPU time (docs/contributors/design/performance.md).
+ * The first flag makes their limit grow with the memory in use, like the heap's. The second lets both grow to four
+ * times that memory, which V8 otherwise permits only larger heaps, so young buffers are freed before a full collection
+ * is due. A large heap, as with thousands of queues, grows by less, and so do many buffers.
  */
 function reduceFullCollections(): void {
   setFlagsFromString("--external-memory-accounted-in-global-limit");
@@ -66,8 +67,8 @@ function limitYoungGeneration(): void {
 
 /**
  * V8 can release the memory that a burst of work left unused, but under Node.js it never considers a process idle
- * (`--trace-memory-reducer` says "high alloc" throughout). With this flag it releases memory in steps: half of what 4,000 idle
- * connections took. The flag doubles the CPU time of work, so it is set only briefly after each burst.
+ * (`--trace-memory-reducer` says "high alloc" throughout). With this flag it releases memory in steps: half of what
+ * 4,000 idle connections took. The flag doubles the CPU time of work, so it is set only briefly after each burst.
  */
 function returnMemoryWhenIdle(): void {
   let before = performance.eventLoopUtilization();

@@ -1,4 +1,7 @@
-/** The facts that outlast a broker when a gateway opens it again, or replaces a worker. The store cannot hold them, because it may return empty. */
+/**
+ * The facts that outlast a broker when a gateway opens it again, or replaces a worker. The store cannot hold them,
+ * because it may return empty.
+ */
 import type { ConfigOnNats } from "../config/config.ts";
 
 export interface History {

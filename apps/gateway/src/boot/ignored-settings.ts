@@ -8,7 +8,10 @@ import type { Config, ConfigOnNats } from "../config/config.ts";
 const SEPARATE =
   "is for a cluster, but a gateway on its embedded server is a separate broker, whose messages reach no other node";
 
-/** Refuses to create a broker from the settings of a cluster. An existing one must start, because it may hold messages. @throws BootError */
+/**
+ * Refuses to create a broker from the settings of a cluster. An existing one must start, because it may hold messages.
+ * @throws BootError
+ */
 export function checkPeers({ peerSetting, nats, bucket }: Config, warn: (text: string) => void): void {
   if (peerSetting === undefined || nats.kind !== "embedded") return;
   const fault = `${peerSetting.from} ${SEPARATE}`;

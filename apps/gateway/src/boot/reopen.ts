@@ -1,6 +1,6 @@
 /**
- * Reopens the broker and its ports inside the running process after NATS has lost data, or when logins become required. Opening repairs the storage, and clients
- * reconnect as after a restart of the broker.
+ * Reopens the broker and its ports inside the running process after NATS has lost data, or when logins become required.
+ * Opening repairs the storage, and clients reconnect as after a restart of the broker.
  */
 import { LoginsRequired, StorageRolledBack } from "@amqp/broker";
 import type { ConfigOnNats } from "../config/config.ts";

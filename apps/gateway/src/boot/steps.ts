@@ -1,11 +1,14 @@
 /**
- * The steps of a gateway's boot, undone in reverse order to stop it. Nothing is left behind, whether a step fails, a signal
- * arrives between two steps, or the gateway stops normally.
+ * The steps of a gateway's boot, undone in reverse order to stop it. Nothing is left behind, whether a step fails, a
+ * signal arrives between two steps, or the gateway stops normally.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "../telemetry/log.ts";
 
-/** The time limit for undoing one step. The remaining steps must still be undone before an orchestrator kills the process. */
+/**
+ * The time limit for undoing one step. The remaining steps must still be undone before an orchestrator kills the
+ * process.
+ */
 const UNDO_TIMEOUT_MS = 10_000;
 /** For steps that limit themselves: nested ones, and the embedded server, whose stop takes longer with each queue. */
 export const SELF_LIMITED_TIMEOUT_MS = 1_800_000;
@@ -41,7 +44,10 @@ export class Steps {
     return value;
   }
 
-  /** Like {@link take}, for a slow step: an abort does not wait for it, and it is undone when it completes. `undo` may wait for `waitMs` more. */
+  /**
+   * Like {@link take}, for a slow step: an abort does not wait for it, and it is undone when it completes. `undo` may
+   * wait for `waitMs` more.
+   */
   async takeLong<T>(start: () => Promise<T>, undo: (value: T) => Promise<unknown>, waitMs: number = 0): Promise<T> {
     this.#signal?.throwIfAborted();
     const starting = start();
@@ -79,7 +85,10 @@ export class Steps {
     this.#signal?.throwIfAborted();
   }
 
-  /** Undoes all steps once, the last first. Never rejects: a failure is logged, and the remaining steps are still undone. */
+  /**
+   * Undoes all steps once, the last first. Never rejects: a failure is logged, and the remaining steps are still
+   * undone.
+   */
   undo(): Promise<void> {
     this.#undoing.abort();
     this.#undone ??= this.#undo();

@@ -1,7 +1,7 @@
 /**
- * The program that `node:cluster` runs for each of `--workers`. The parent (workers.ts) sends the configuration and the stop
- * request, and handles signals, since Ctrl-C reaches the whole group. node:cluster ends a worker at once if its parent is
- * killed. Exit codes are those of main.ts.
+ * The program that `node:cluster` runs for each of `--workers`. The parent (workers.ts) sends the configuration and the
+ * stop request, and handles signals, since Ctrl-C reaches the whole group. node:cluster ends a worker at once if its
+ * parent is killed. Exit codes are those of main.ts.
  */
 import process from "node:process";
 import type { Detail } from "@amqp/admin";

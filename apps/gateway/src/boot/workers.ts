@@ -1,11 +1,11 @@
 /**
- * Workers: several processes that share the port (node:cluster), each an ordinary gateway on one NATS system. This is the
- * parent's side: it starts the workers (worker.ts), replaces a dead one after a growing delay, and stops them.
+ * Workers: several processes that share the port (node:cluster), each an ordinary gateway on one NATS system. This is
+ * the parent's side: it starts the workers (worker.ts), replaces a dead one after a growing delay, and stops them.
  *
  *     starting ──serving──► serving ──exited──► waiting ──delay over──► starting      stop(): from each ──► stopped
  *
- * The first worker starts alone, so a boot error is reported once, and the stream and the bucket are created once. A failed
- * first start fails the boot; later starts are retried forever.
+ * The first worker starts alone, so a boot error is reported once, and the stream and the bucket are created once. A
+ * failed first start fails the boot; later starts are retried forever.
  */
 import cluster, { type Worker } from "node:cluster";
 import { once } from "node:events";

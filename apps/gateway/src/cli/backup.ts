@@ -1,4 +1,7 @@
-/** `amqp-gateway backup` and `restore`. Without `NATS_URL` they run the embedded server themselves, unless a gateway does. */
+/**
+ * `amqp-gateway backup` and `restore`. Without `NATS_URL` they run the embedded server themselves, unless a gateway
+ * does.
+ */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * `amqp-gateway config`: the settings in force, as a configuration file that says where each value comes from. Passwords
- * and the like are masked.
+ * `amqp-gateway config`: the settings in force, as a configuration file that says where each value comes from.
+ * Passwords and the like are masked.
  */
 import { stringify } from "smol-toml";
 import { readAuthMode } from "../config/auth/users.ts";

@@ -17,7 +17,9 @@ export async function serveForDevelopment(config: Config): Promise<number> {
   return await serve(config, (gateway) => printBanner(gateway, config));
 }
 
-/** Prints only addresses and logins that work. In the image, these are the ones that work from outside the container. */
+/**
+ * Prints only addresses and logins that work. In the image, these are the ones that work from outside the container.
+ */
 function printBanner(gateway: Gateway, config: Config): void {
   const { nats, management, tls, isImage } = config;
   const { url, tlsUrl, connectionString, managementUrl, natsUrl } = addressesOf(gateway, config);

@@ -1,4 +1,7 @@
-/** Messages as lines of JSON: `--json` of `consume`, `queue peek` and `trace` writes them, and `publish --json` reads them. */
+/**
+ * Messages as lines of JSON: `--json` of `consume`, `queue peek` and `trace` writes them, and `publish --json` reads
+ * them.
+ */
 import { isUtf8 } from "node:buffer";
 import { Content, decodePayload, only, parse, text, withExactTables } from "@amqp/admin/commands";
 import { isObject } from "@amqp/admin/util";

@@ -21,7 +21,10 @@ import { granted, outputFailure } from "./visit.ts";
 const MAX_JSON_BYTES_PER_BYTE = 6;
 const ROOM_FOR_PROPERTIES_BYTES = 1024 * 1024;
 
-/** Takes `count` messages, or all until the queue is deleted. Each is acknowledged after it was written, or else requeued. */
+/**
+ * Takes `count` messages, or all until the queue is deleted. Each is acknowledged after it was written, or else
+ * requeued.
+ */
 export async function consume(management: Management, queue: string, count: number, isJson: boolean): Promise<void> {
   let left = count;
   let failure: Error | undefined;

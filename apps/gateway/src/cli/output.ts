@@ -1,6 +1,6 @@
 /**
- * The output of commands: tables, JSON, colours where the terminal has them (NO_COLOR turns them off), and progress on whatever
- * takes longer than a second. Results go to standard output, all else to standard error.
+ * The output of commands: tables, JSON, colours where the terminal has them (NO_COLOR turns them off), and progress on
+ * whatever takes longer than a second. Results go to standard output, all else to standard error.
  */
 import process from "node:process";
 import { styleText } from "node:util";

@@ -1,7 +1,9 @@
 /** Writes exports that hold secrets. */
 import { closeSync, fchmodSync, fstatSync, openSync, writeFileSync } from "node:fs";
 
-/** Writes a file with secrets. Only the owner can read the file, also if it existed. A device or pipe keeps its mode. */
+/**
+ * Writes a file with secrets. Only the owner can read the file, also if it existed. A device or pipe keeps its mode.
+ */
 export function writePrivateFile(path: string, text: string): void {
   const file = openSync(path, "w", 0o600);
   try {

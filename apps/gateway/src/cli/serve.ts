@@ -1,6 +1,6 @@
 /**
- * `amqp-gateway serve`, the default command: boots, logs its addresses, and stops on a signal. Exit codes: 0 after a stop, 1
- * where it could not start or something broke.
+ * `amqp-gateway serve`, the default command: boots, logs its addresses, and stops on a signal. Exit codes: 0 after a
+ * stop, 1 where it could not start or something broke.
  */
 
 import process from "node:process";
@@ -12,7 +12,9 @@ import type { Config } from "../config/config.ts";
 import { DEV } from "../config/sources/presets.ts";
 import { createLog, type Logger } from "../telemetry/log.ts";
 
-/** A stop that takes longer, without its wait for jobs, is abandoned, because orchestrators kill the process at 30 s. */
+/**
+ * A stop that takes longer, without its wait for jobs, is abandoned, because orchestrators kill the process at 30 s.
+ */
 const STOP_TIMEOUT_MS = 20_000;
 
 /** Serves until a signal comes or it can serve no more; resolves to the exit code. */
@@ -26,7 +28,8 @@ export async function serve(config: Config, onReady?: (gateway: Gateway) => void
     // The listeners stay: a second Ctrl-C must not kill the drain that the first one began.
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       process.on(signal, () => {
-        // With a certificate, SIGHUP asks for a reload, as for any daemon. Without one it means that the terminal has closed.
+        // With a certificate, SIGHUP asks for a reload, as for any daemon. Without one it means that the terminal has
+        // closed.
         if (signal === "SIGHUP" && hasOwnCertificate) {
           log.info(`${signal}: reading the certificate again`);
           void gateway?.reload();

@@ -1,4 +1,7 @@
-/** `amqp-gateway test-broker`: the broker of `startTestBroker` for tests in any language. It lives as long as its standard input is open. */
+/**
+ * `amqp-gateway test-broker`: the broker of `startTestBroker` for tests in any language. It lives as long as its
+ * standard input is open.
+ */
 
 import process from "node:process";
 import { createInterface } from "node:readline";

@@ -1,4 +1,7 @@
-/** `amqp-gateway topology` and `queue list`: exchanges, queues with their numbers, and bindings; as JSON by the names of RabbitMQ's HTTP API. */
+/**
+ * `amqp-gateway topology` and `queue list`: exchanges, queues with their numbers, and bindings; as JSON by the names of
+ * RabbitMQ's HTTP API.
+ */
 
 import { listedBindings, toByteFields } from "@amqp/admin/commands";
 import { type JsonObject, type Management, type QueueSize, queuePolicy } from "@amqp/broker/internal";

@@ -1,4 +1,6 @@
-/** `amqp-gateway user`: the stored users. Access to the data folder or to the bucket makes the caller an administrator. */
+/**
+ * `amqp-gateway user`: the stored users. Access to the data folder or to the bucket makes the caller an administrator.
+ */
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { decodeText } from "@amqp/admin/util";

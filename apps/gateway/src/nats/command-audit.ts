@@ -1,6 +1,7 @@
 /**
- * Brings the changes that commands make into the gateways' audit log. A command works directly on NATS, so it reports what it did
- * on a subject, and one gateway logs the report. NATS does not tell who sent it: the user's name is the command's own word.
+ * Brings the changes that commands make into the gateways' audit log. A command works directly on NATS, so it reports
+ * what it did on a subject, and one gateway logs the report. NATS does not tell who sent it: the user's name is the
+ * command's own word.
  */
 import { hostname, userInfo } from "node:os";
 import type { Command } from "commander";

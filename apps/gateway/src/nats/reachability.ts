@@ -43,7 +43,10 @@ async function probe(
   }
 }
 
-/** Describes an error of the network. Undefined for other errors: a server that refuses the login or the certificate is running. */
+/**
+ * Describes an error of the network. Undefined for other errors: a server that refuses the login or the certificate is
+ * running.
+ */
 function networkFailure(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   if (error instanceof TimeoutError) return NO_ANSWER;

@@ -1,6 +1,6 @@
 /**
- * Compares the numbers of messages in the replicas of a stream. NATS neither reports nor repairs a gap inside one of them
- * (nats-server #7549). Without the system account, only a consumer on a server shows what that server has.
+ * Compares the numbers of messages in the replicas of a stream. NATS neither reports nor repairs a gap inside one of
+ * them (nats-server #7549). Without the system account, only a consumer on a server shows what that server has.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StreamRequests } from "@amqp/jetstream";
@@ -17,7 +17,10 @@ export function hasCurrentReplicas({ cluster }: StreamInfo): boolean {
   return replicas.length > 0 && replicas.every(({ current, offline }) => current === true && offline !== true);
 }
 
-/** Resolves to each server's number of messages if they differ by more than the traffic explains, and otherwise to undefined. */
+/**
+ * Resolves to each server's number of messages if they differ by more than the traffic explains, and otherwise to
+ * undefined.
+ */
 export async function findDifferingReplicas(stream: StreamRequests): Promise<ReadonlyMap<string, number> | undefined> {
   const counts = new Map<string, number>();
   for (const pauseMs of CATCH_UP_MS) {

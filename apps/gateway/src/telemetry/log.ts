@@ -1,6 +1,7 @@
 /**
- * The log: pino, pretty on a terminal and one JSON object a line elsewhere, on standard output. Fields with a credential's name
- * are redacted, in case somebody logs a whole configuration; config.ts already keeps credentials out of displayed values.
+ * The log: pino, pretty on a terminal and one JSON object a line elsewhere, on standard output. Fields with a
+ * credential's name are redacted, in case somebody logs a whole configuration; config.ts already keeps credentials out
+ * of displayed values.
  */
 import { createRequire } from "node:module";
 import process from "node:process";
@@ -26,7 +27,10 @@ export function createErrorLog(level: LogLevel): Logger {
   return toErrorLog(level, { destination: 2, sync: true });
 }
 
-/** As {@link createErrorLog}, for a test broker, whose standard error may be a pipe that nobody reads. It then drops lines instead of waiting. */
+/**
+ * As {@link createErrorLog}, for a test broker, whose standard error may be a pipe that nobody reads. It then drops
+ * lines instead of waiting.
+ */
 export function createNonBlockingLog(level: LogLevel): Logger {
   const { stderr } = process;
   if (stderr.listenerCount("error") === 0) stderr.on("error", () => undefined);

@@ -1,7 +1,7 @@
 /**
- * Distributed tracing by OpenTelemetry: where an exporter or an OTLP endpoint is set, a span for each message that a client
- * publishes, until it is stored, and one for each delivery, since it was stored. They belong to the trace that the publisher
- * named in the message, which goes on unchanged. OpenTelemetry's other variables are its own.
+ * Distributed tracing by OpenTelemetry: where an exporter or an OTLP endpoint is set, a span for each message that a
+ * client publishes, until it is stored, and one for each delivery, since it was stored. They belong to the trace that
+ * the publisher named in the message, which goes on unchanged. OpenTelemetry's other variables are its own.
  */
 import type { Tracer } from "@amqp/broker";
 import { BootError } from "@amqp/util";
@@ -71,8 +71,8 @@ export async function startTracing(env: NodeJS.ProcessEnv, log: Logger): Promise
 }
 
 /**
- * The names of the trace context among the headers (AMQP 0-9-1) or application properties (1.0), each after its length byte.
- * Azure's SDKs use their own.
+ * The names of the trace context among the headers (AMQP 0-9-1) or application properties (1.0), each after its length
+ * byte. Azure's SDKs use their own.
  */
 const CONTEXT_HEADER_NAMES = ["\x0btraceparent", "\x0dDiagnostic-Id"].map((name) => Buffer.from(name, "latin1"));
 /** Octets of the value, its type and length included. */

@@ -100,7 +100,10 @@ export class CertificateWatch {
     return watch;
   }
 
-  /** Reads the files even if they are unchanged. Never rejects: an unusable certificate is logged, and the old one stays. */
+  /**
+   * Reads the files even if they are unchanged. Never rejects: an unusable certificate is logged, and the old one
+   * stays.
+   */
   async reload(): Promise<void> {
     await this.#refresh();
     await this.#polling;
@@ -155,7 +158,10 @@ export class CertificateWatch {
   }
 }
 
-/** A value that changes when a file is written or replaced, its symlink changes, or the provider lists other certificates. */
+/**
+ * A value that changes when a file is written or replaced, its symlink changes, or the provider lists other
+ * certificates.
+ */
 async function fingerprint({ cert, key, chain, ca = chain, trustStore, trustProvider }: TlsConfig): Promise<string> {
   const files = [cert, key, ...(ca === undefined ? [] : [ca])].map(({ path }) => path);
   const trusted = trustStore === undefined ? [] : await trustStoreFiles(trustStore);

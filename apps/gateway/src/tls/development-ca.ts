@@ -1,6 +1,6 @@
 /**
- * Certificates for development: a local CA, created on first use, and a server certificate that it signs. Clients trust the CA
- * through one environment variable, so those that insist on TLS need no code change.
+ * Certificates for development: a local CA, created on first use, and a server certificate that it signs. Clients trust
+ * the CA through one environment variable, so those that insist on TLS need no code change.
  *
  *   <folder>/authority.pem   the authority with its key; whoever reads it can pretend to be any server to those who trust it
  *   <folder>/ca.pem          its certificate alone: what clients trust. It stays the same for ten years
@@ -64,7 +64,8 @@ function isGood(server: string | undefined, authority: X509Certificate, names: r
 type Forge = typeof import("node-forge");
 
 function makeAuthority(forge: Forge): string {
-  // The default, PrintableString, has no underscore. node-forge does not read its own UTF-8 back, so other scripts are replaced.
+  // The default, PrintableString, has no underscore. node-forge does not read its own UTF-8 back, so other scripts are
+  // replaced.
   const value = `amqp-gateway development CA of ${hostname().replace(/[^ -~]/g, "-")}`;
   const name = [{ name: "commonName", value, valueTagClass: forge.asn1.Type.UTF8 as number }];
   const keys = makeKeys(forge);

@@ -23,7 +23,10 @@ export async function trustStoreFiles({ path }: NamedFile): Promise<readonly str
     .map((name) => join(path, name));
 }
 
-/** Reads the trusted certificates of the folder and the provider. Never rejects: a failed reload would keep a removed certificate trusted. */
+/**
+ * Reads the trusted certificates of the folder and the provider. Never rejects: a failed reload would keep a removed
+ * certificate trusted.
+ */
 export async function readTrustStore({ trustStore, trustProvider }: TlsConfig): Promise<Trusted | undefined> {
   const own = trustStore && (await readFolder(trustStore));
   if (trustProvider === undefined) return own;

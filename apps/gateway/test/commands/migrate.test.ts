@@ -1,4 +1,5 @@
-// A migration changes nothing without --run, and moves only the queues that it may. A second gateway serves RabbitMQ's queues.
+// A migration changes nothing without --run, and moves only the queues that it may. A second gateway serves RabbitMQ's
+// queues.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

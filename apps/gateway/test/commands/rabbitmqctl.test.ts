@@ -19,7 +19,10 @@ async function ctl(line: string): Promise<unknown> {
   return await command.run({ vhost: "/", ...values }, ...args);
 }
 
-/** Runs the whole program in this process, and returns its errors and its exit code. The query makes Node.js evaluate it again. */
+/**
+ * Runs the whole program in this process, and returns its errors and its exit code. The query makes Node.js evaluate it
+ * again.
+ */
 async function runProgram(line: string): Promise<[errors: string, exitCode: unknown]> {
   // Cast: the real function never returns.
   const exit = vi.spyOn(process, "exit").mockReturnValue(undefined as never);

@@ -1,4 +1,5 @@
-// The management API admits a request by its origin and by its user's rights, and takes only the messages that it selects.
+// The management API admits a request by its origin and by its user's rights, and takes only the messages that it
+// selects.
 import { once } from "node:events";
 import { get } from "node:http";
 import { Http } from "@amqp/harness/http.ts";

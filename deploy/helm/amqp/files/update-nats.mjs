@@ -14,7 +14,8 @@ if (host === undefined) throw new Error("KUBERNETES_SERVICE_HOST is not set: run
 /**
  * @typedef {object} Pod
  * @property {{name: string, uid: string, deletionTimestamp?: string, labels: Record<string, string>}} metadata
- * @property {{conditions?: {type: string, status: string, lastTransitionTime: string}[], containerStatuses?: {state: {waiting?: object}}[]}} status
+ * @property {{conditions?: {type: string, status: string, lastTransitionTime: string}[], containerStatuses?: {state:
+ * {waiting?: object}}[]}} status
  */
 
 /** @param {string} file */

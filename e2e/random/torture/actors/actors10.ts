@@ -1,5 +1,5 @@
-// Actors of AMQP 1.0, under the same laws and on the same queues as those of AMQP 0-9-1: one publishes where each message
-// says, one consumes and settles in every way.
+// Actors of AMQP 1.0, under the same laws and on the same queues as those of AMQP 0-9-1: one publishes where each
+// message says, one consumes and settles in every way.
 import { encodeMessage, Message, SenderSettleMode } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender, StateInput } from "@amqp/engine10";
 import { type Delivery, type Life, now, type Publish, type Settlement } from "../../../harness/laws/history.ts";

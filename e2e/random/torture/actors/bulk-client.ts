@@ -1,5 +1,5 @@
-// An actor that passes large messages through a queue of its own. The stream is compacted by volume, so without it a short run
-// sees only one or two compactions. Its messages are ballast and are not in the history.
+// An actor that passes large messages through a queue of its own. The stream is compacted by volume, so without it a
+// short run sees only one or two compactions. Its messages are ballast and are not in the history.
 import type { Random } from "../../../harness/random.ts";
 import type { World } from "../world.ts";
 

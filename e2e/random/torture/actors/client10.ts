@@ -73,7 +73,9 @@ export class Client10 {
     return undefined;
   }
 
-  /** Drains a receiver's credit and waits for the answer, after which no transfer may be in flight (AMQP 1.0, 2.6.7). */
+  /**
+   * Drains a receiver's credit and waits for the answer, after which no transfer may be in flight (AMQP 1.0, 2.6.7).
+   */
   async drain(): Promise<void> {
     const link = this.link as Receiver;
     if (this.isOpen) link.drain();

@@ -1,5 +1,5 @@
-// One life of a consumer as its client sees it: what comes is written down, and so is how it ended, with the broker's last
-// word or without.
+// One life of a consumer as its client sees it: what comes is written down, and so is how it ended, with the broker's
+// last word or without.
 import { type Delivery, type Life, now } from "../../../harness/laws/history.ts";
 import type { World } from "../world.ts";
 import type { Answer, Peer, PeerListener } from "./peer.ts";

@@ -1,5 +1,5 @@
-// An actor that consumes a little and acknowledges nothing for long, while others empty the queue: what they settle is removed
-// from the stream around the messages that it holds.
+// An actor that consumes a little and acknowledges nothing for long, while others empty the queue: what they settle is
+// removed from the stream around the messages that it holds.
 
 import type { Random } from "../../../harness/random.ts";
 import { LASTING_QUEUES, type World } from "../world.ts";

@@ -1,5 +1,5 @@
-// An actor that moves messages from one queue to another in transactions of AMQP 1.0, and commits or rolls back. It ends without
-// a word at any moment: on its own, or with its gateway.
+// An actor that moves messages from one queue to another in transactions of AMQP 1.0, and commits or rolls back. It
+// ends without a word at any moment: on its own, or with its gateway.
 import { Message } from "@amqp/codec10";
 import type { Receiver } from "@amqp/engine10";
 import { type Delivery, now, type Publish, type Transaction } from "../../../harness/laws/history.ts";

@@ -1,5 +1,5 @@
-// An actor that consumes without acknowledgement, by basic.consume or one basic.get after another: what is sent to it is
-// settled, whether it reads it or not.
+// An actor that consumes without acknowledgement, by basic.consume or one basic.get after another: what is sent to it
+// is settled, whether it reads it or not.
 
 import { type Life, now } from "../../../harness/laws/history.ts";
 import type { Random } from "../../../harness/random.ts";

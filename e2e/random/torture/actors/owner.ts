@@ -1,6 +1,6 @@
-// An actor that owns an exclusive queue for a while, server-named or under a name for which others contend: it consumes it,
-// while strangers knock on any gateway, and ends by closing, deleting or crashing; then it is watched until the queue is
-// gone.
+// An actor that owns an exclusive queue for a while, server-named or under a name for which others contend: it consumes
+// it, while strangers knock on any gateway, and ends by closing, deleting or crashing; then it is watched until the
+// queue is gone.
 
 import { now, type Ownership } from "../../../harness/laws/history.ts";
 import type { Random } from "../../../harness/random.ts";

@@ -99,7 +99,9 @@ export class Peer {
     return this.#open;
   }
 
-  /** Asks and waits for the answer of that channel; its questions are answered in the order in which they were asked. */
+  /**
+   * Asks and waits for the answer of that channel; its questions are answered in the order in which they were asked.
+   */
   ask<N extends MethodName>(channel: number, name: N, fields: Partial<FieldsInput<N>>): Promise<Answer> {
     if (!this.#open) return Promise.resolve({ kind: "lost" });
     this.#socket.send(channel, name, fields as FieldsInput<N>);

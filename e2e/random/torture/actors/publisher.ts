@@ -1,5 +1,5 @@
-// An actor that publishes with confirms, a batch at a time, and writes down what became of each message. One publisher is
-// one channel after another: where its connection is lost, what was not answered is unknown.
+// An actor that publishes with confirms, a batch at a time, and writes down what became of each message. One publisher
+// is one channel after another: where its connection is lost, what was not answered is unknown.
 import { now, type Publish } from "../../../harness/laws/history.ts";
 import type { Random } from "../../../harness/random.ts";
 import { EXCHANGES, QUEUES, type World } from "../world.ts";

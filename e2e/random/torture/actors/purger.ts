@@ -1,5 +1,5 @@
-// An actor that purges. It alone consumes its queue, so that the laws know when nobody holds anything of it: consume for a
-// while, leave, wait, purge, sometimes twice at once. Now and then it purges a queue that others consume.
+// An actor that purges. It alone consumes its queue, so that the laws know when nobody holds anything of it: consume
+// for a while, leave, wait, purge, sometimes twice at once. Now and then it purges a queue that others consume.
 
 import { now } from "../../../harness/laws/history.ts";
 import type { Random } from "../../../harness/random.ts";

@@ -1,5 +1,6 @@
-// A native reader of the stream, which knows nothing of AMQP: a durable consumer of everything, up to some seconds behind. The
-// sequences of a stream have no gaps but what was removed: so it shows whether the trim ever took something that was wanted.
+// A native reader of the stream, which knows nothing of AMQP: a durable consumer of everything, up to some seconds
+// behind. The sequences of a stream have no gaps but what was removed: so it shows whether the trim ever took something
+// that was wanted.
 import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
 import type { Reading } from "../../../harness/laws/history.ts";

@@ -1,10 +1,13 @@
-// An actor that declares and deletes reply queues as an RPC client does, which shifts the pages of JetStream's consumer list.
-// No message is routed to these queues, so the history only counts them.
+// An actor that declares and deletes reply queues as an RPC client does, which shifts the pages of JetStream's consumer
+// list. No message is routed to these queues, so the history only counts them.
 import { now } from "../../../harness/laws/history.ts";
 import type { Random } from "../../../harness/random.ts";
 import type { World } from "../world.ts";
 
-/** All clients declare at the start of a cycle and delete during the rest: only a shrinking list hides entries between pages. */
+/**
+ * All clients declare at the start of a cycle and delete during the rest: only a shrinking list hides entries between
+ * pages.
+ */
 const CYCLE_MS = 2_000;
 const DECLARE_MS = 400;
 

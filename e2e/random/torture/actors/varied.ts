@@ -1,5 +1,5 @@
-// Tenants that take turns on one gateway with messages of every shape, and their law: each delivery equals, in all its sections and
-// properties, a message that its own tenant has published. Other actors check for loss and order.
+// Tenants that take turns on one gateway with messages of every shape, and their law: each delivery equals, in all its
+// sections and properties, a message that its own tenant has published. Other actors check for loss and order.
 import { createHash } from "node:crypto";
 import { encodeProperties } from "@amqp/codec";
 import { lookup, Message } from "@amqp/codec10";
@@ -46,7 +46,10 @@ export class VariedMessages {
     this.#tenants = [login, neighbour ?? []].flat().map((each) => ({ login: each, published: new Set() }));
   }
 
-  /** Passes one message at a time before the load begins, so that each meets the caches as the previous one has left them. */
+  /**
+   * Passes one message at a time before the load begins, so that each meets the caches as the previous one has left
+   * them.
+   */
   async runAlone(): Promise<void> {
     const { history } = this.#world;
     const clients = await Promise.all(this.#tenants.map((tenant) => this.#connect(tenant, 0)));

@@ -1,4 +1,5 @@
-// Single servers for the profile torture whose fault is not a kill: a power cut under the embedded server, and a full account.
+// Single servers for the profile torture whose fault is not a kill: a power cut under the embedded server, and a full
+// account.
 import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";

@@ -1,5 +1,5 @@
-// What a torture run is on: one nats-server, or three to five with three copies of everything, and how a part of it dies and comes
-// back.
+// What a torture run is on: one nats-server, or three to five with three copies of everything, and how a part of it
+// dies and comes back.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterServer, NatsCluster } from "../../../harness/nats-cluster.ts";
 import { type NatsServer, startNats } from "../../../harness/nats-server.ts";
@@ -41,7 +41,10 @@ export function oneServer(nats: NatsServer): NatsProcesses {
   };
 }
 
-/** Killed or cut off one at a time: the next one after all copies are up to date, as docs/operators/cluster.md asks of whoever rolls servers. */
+/**
+ * Killed or cut off one at a time: the next one after all copies are up to date, as docs/operators/cluster.md asks of
+ * whoever rolls servers.
+ */
 async function clustered(
   { nats, ownStream }: Namespace,
   streams: readonly string[],
@@ -49,7 +52,9 @@ async function clustered(
 ): Promise<NatsProcesses> {
   const partitionable = serverFault === "partition";
   const cluster = await NatsCluster.start({ ...nats, partitionable, size: REPLICAS + spareServers });
-  /** A server without a copy of the bucket, through which gateways still reach a member that is cut off from its peers. */
+  /**
+   * A server without a copy of the bucket, through which gateways still reach a member that is cut off from its peers.
+   */
   const bystander = async (victim: ClusterServer): Promise<ClusterServer | undefined> => {
     const copies = await Promise.all(cluster.servers.map((server) => server.copy("KV_amqp")));
     return cluster.servers.find((server, index) => server !== victim && copies[index]?.lastSequence === 0);

@@ -1,4 +1,5 @@
-// The course of a run while its clients work: process faults throughout, and at most one storage fault after the first third.
+// The course of a run while its clients work: process faults throughout, and at most one storage fault after the first
+// third.
 import { setTimeout as sleep } from "node:timers/promises";
 import { randomOf } from "../../../harness/random.ts";
 import type { SetupOptions } from "../setup.ts";

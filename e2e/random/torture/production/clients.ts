@@ -86,8 +86,9 @@ async function openAmqp091(access: Access): Promise<Session> {
 }
 
 /**
- * Returns a function that gives each caller its own turn of the event loop. rhea, which the Service Bus SDK uses too, sends two
- * adjacent settlements of one turn as a range with the first one's outcome: a dead letter would be accepted, and so be gone.
+ * Returns a function that gives each caller its own turn of the event loop. rhea, which the Service Bus SDK uses too,
+ * sends two adjacent settlements of one turn as a range with the first one's outcome: a dead letter would be accepted,
+ * and so be gone.
  */
 function turns(): () => Promise<unknown> {
   let latest: Promise<unknown> = Promise.resolve();

@@ -1,5 +1,6 @@
-// The publishers and consumers of one protocol, and the record of their messages. They reconnect to a random gateway, as behind a
-// load balancer. Some messages are delayed and some are dead-lettered, so that there are always messages on the move.
+// The publishers and consumers of one protocol, and the record of their messages. They reconnect to a random gateway,
+// as behind a load balancer. Some messages are delayed and some are dead-lettered, so that there are always messages on
+// the move.
 import { setTimeout as sleep } from "node:timers/promises";
 import { now } from "../../../harness/laws/history.ts";
 import { type Access, type Decide, open, type Protocol, type Session } from "./clients.ts";
@@ -54,7 +55,9 @@ export class Load {
     return [...this.sent].filter(([, sent]) => isUnsettled(sent)).map(([id]) => id);
   }
 
-  /** Consumes both queues until all expected messages have come, or none comes any more. Resolves to the missing ones. */
+  /**
+   * Consumes both queues until all expected messages have come, or none comes any more. Resolves to the missing ones.
+   */
   async drain(access: () => Access, expected: readonly string[]): Promise<readonly string[]> {
     const missing = new Set(expected);
     const done = new AbortController();

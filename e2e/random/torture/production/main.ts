@@ -1,8 +1,8 @@
 // The torture on the reference deployment of deploy/production:
 //   node e2e/random/torture/production/main.ts --seconds 1800 [--rate 150] [--out FOLDER]
-// Under load of all three protocols it restarts the gateways and the servers one by one, renews the certificate and makes a
-// backup, in a cycle. Then it restores the last backup into an empty cluster. Needs a build and openssl.
-// Exit code 1 where a law was broken. `--out` keeps the gateways' logs.
+// Under load of all three protocols it restarts the gateways and the servers one by one, renews the certificate and
+// makes a backup, in a cycle. Then it restores the last backup into an empty cluster. Needs a build and openssl. Exit
+// code 1 where a law was broken. `--out` keeps the gateways' logs.
 import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Rolling restarts of the reference deployment's NATS servers under Celery, an exclusive subscriber and a Service Bus processor:
+// Rolling restarts of the reference deployment's NATS servers under Celery, an exclusive subscriber and a Service Bus
+// processor:
 //   node e2e/random/torture/production/rolling.ts [ROUNDS]
 // Needs a build, openssl and the Celery that .ci/clients installs. Exit code 1 if a client has noticed anything.
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// The scenarios of delayed messages: an x-delayed-message exchange, expiry with dead-lettering, and the delivery delay and delayed retry of AMQP 1.0.
+// The scenarios of delayed messages: an x-delayed-message exchange, expiry with dead-lettering, and the delivery delay
+// and delayed retry of AMQP 1.0.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Entries, encodeMessage, fields, typed } from "@amqp/codec10";
 import type { Random } from "../../../harness/random.ts";

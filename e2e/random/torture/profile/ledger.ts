@@ -1,5 +1,5 @@
-// The record of one round of the profile torture, and its laws. A round has its own queues, fills them, and then empties them.
-// docs/contributors/reliability.md lists the laws.
+// The record of one round of the profile torture, and its laws. A round has its own queues, fills them, and then
+// empties them. docs/contributors/reliability.md lists the laws.
 
 export const MAIN = "main";
 /** Receives the dead letters of the main queue. */

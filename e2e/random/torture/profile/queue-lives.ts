@@ -84,7 +84,8 @@ export class QueueLives {
       try {
         const channel = (await connection.createConfirmChannel()).on("error", () => undefined);
         await work(toSession(number, channel, new Http(managementUrl(gateway))));
-        // amqplib lets a connection's close overtake the settlements of its channels, and never answers an interrupted close.
+        // amqplib lets a connection's close overtake the settlements of its channels, and never answers an interrupted
+        // close.
         await Promise.race([channel.close(), closed]);
       } finally {
         void connection.close().catch(() => undefined);

@@ -1,4 +1,5 @@
-// One run of the profile torture: all scenarios play rounds at the same time on two gateways, while processes are killed.
+// One run of the profile torture: all scenarios play rounds at the same time on two gateways, while processes are
+// killed.
 
 import { type Fault, now } from "../../../harness/laws/history.ts";
 import { nothingStalls } from "../../../harness/laws/stalls.ts";

@@ -1,12 +1,17 @@
-// The scenarios of consumers that subscribe and cancel while faults strike: single active consumers, and auto-delete queues.
+// The scenarios of consumers that subscribe and cancel while faults strike: single active consumers, and auto-delete
+// queues.
 import { setTimeout as sleep } from "node:timers/promises";
 import { PATIENCE } from "../../../harness/patience.ts";
 import type { Random } from "../../../harness/random.ts";
 import type { Client } from "./client.ts";
 
-/** Not the main queue, whose order is checked: a message in transit to a cancelled consumer may arrive after later ones. */
+/**
+ * Not the main queue, whose order is checked: a message in transit to a cancelled consumer may arrive after later ones.
+ */
 const JOBS = "jobs";
-/** A round spends most of its time in these pauses, so an outage usually begins before a subscription or a cancellation. */
+/**
+ * A round spends most of its time in these pauses, so an outage usually begins before a subscription or a cancellation.
+ */
 const MAX_PAUSE_MS = 1_000;
 const POLL_INTERVAL_MS = 100;
 
@@ -20,7 +25,10 @@ function subscribeBriefly(client: Client, random: Random): Promise<boolean> {
   });
 }
 
-/** A consumer that has left must not stay the active one. Only consumers read the queue, because a get would hide its silence. */
+/**
+ * A consumer that has left must not stay the active one. Only consumers read the queue, because a get would hide its
+ * silence.
+ */
 export async function singleActive(client: Client, random: Random): Promise<void> {
   await client.declareExchange("fanout");
   await client.declareQueue(JOBS, { "x-single-active-consumer": true }, "consumers");

@@ -1,5 +1,5 @@
-// Service Bus clients with queues of their own: parked backlogs that wait until the end of the run, and backlogs that are
-// read in receive-and-delete mode with waits so short that they end while messages are in flight.
+// Service Bus clients with queues of their own: parked backlogs that wait until the end of the run, and backlogs that
+// are read in receive-and-delete mode with waits so short that they end while messages are in flight.
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient } from "@azure/service-bus";
 import { now } from "../../../harness/laws/history.ts";
@@ -19,7 +19,10 @@ export async function park(place: Place, queues: readonly string[]): Promise<voi
   await forEachQueue(place, queues, (client, queue) => fill(client, place.ledger, queue, PARKED_MESSAGES));
 }
 
-/** Sends and reads one burst. Messages in flight may be lost only if the client fails, or a fault hits its gateway or NATS. */
+/**
+ * Sends and reads one burst. Messages in flight may be lost only if the client fails, or a fault hits its gateway or
+ * NATS.
+ */
 export function receiveAndDelete(
   queue: string,
   random: Random,

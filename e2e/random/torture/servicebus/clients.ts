@@ -1,5 +1,6 @@
-// The clients of a Service Bus torture. On Microsoft's SDK they send, schedule, complete, abandon, defer, and leave messages and
-// sessions to their locks; on one of their own they do so in transactions, which that SDK has not. Each tells the ledger.
+// The clients of a Service Bus torture. On Microsoft's SDK they send, schedule, complete, abandon, defer, and leave
+// messages and sessions to their locks; on one of their own they do so in transactions, which that SDK has not. Each
+// tells the ledger.
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { lookup, Message, type Typed } from "@amqp/codec10";

@@ -148,8 +148,8 @@ export class Ledger {
   }
 
   /**
-   * nats-server publishes a scheduled message, and then deletes its schedule. Killed in between it publishes it once more
-   * (docs/users/servicebus.md): that is a message of its own.
+   * nats-server publishes a scheduled message, and then deletes its schedule. Killed in between it publishes it once
+   * more (docs/users/servicebus.md): that is a message of its own.
    */
   #again(sent: Entry, sequence: string, gateway: number): Entry {
     if (sent.due === 0 || !this.#isForgotten(sent.due, gateway, false)) return sent;
@@ -163,14 +163,17 @@ export class Ledger {
   }
 
   /**
-   * Whether its client still has a message that has come from a gateway. What was on its way for longer than its lock, or waited in a
-   * client library while a process died that knew the lock, may have been given to others.
+   * Whether its client still has a message that has come from a gateway. What was on its way for longer than its lock,
+   * or waited in a client library while a process died that knew the lock, may have been given to others.
    */
   isHeld({ lockedUntilUtc }: Received, gateway: number): boolean {
     return this.#isLocked(Number(lockedUntilUtc), gateway, Date.now());
   }
 
-  /** A client has accepted a session at a gateway: may it? It calls the result before it gives the session up, or when it has lost it. */
+  /**
+   * A client has accepted a session at a gateway: may it? It calls the result before it gives the session up, or when
+   * it has lost it.
+   */
   accepted(session: string, until: Date, gateway: number): () => void {
     const [now, held] = [Date.now(), this.#held.get(session)];
     if (held !== undefined && this.#isLocked(held.until, held.gateway, now, true)) {

@@ -1,4 +1,5 @@
-// A queue that is mostly full, and an operator who discards and moves its messages and those of sessions, also locked ones.
+// A queue that is mostly full, and an operator who discards and moves its messages and those of sessions, also locked
+// ones.
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { complete, type Place, type SdkWork, SESSIONS, type Work } from "./clients.ts";

@@ -45,8 +45,8 @@ export async function tortureServiceBus(options: RunOptions): Promise<Verdict> {
   const parked = Array.from({ length: setup.parkedQueues }, (_, n) => `parked-${n}`);
   const deleting = Array.from({ length: setup.settle === "mixed" ? GATEWAYS : 0 }, (_, n) => `deleting-${n}`);
   const dealt: Fault[] = [];
-  // A nats-server that runs alone forgets all locks when it is killed, and a gateway that is stopped in order gives up its own.
-  // Microsoft's SDK closes the link of a session, and so gives it up, where its gateway stands still.
+  // A nats-server that runs alone forgets all locks when it is killed, and a gateway that is stopped in order gives up
+  // its own. Microsoft's SDK closes the link of a session, and so gives it up, where its gateway stands still.
   const isForgotten = (given: number, gateway: number, isSession: boolean): boolean =>
     dealt.some(({ kind, target, until }) => {
       if (until <= given) return false;

@@ -1,6 +1,6 @@
 /**
- * Writes a backup of a deployment. While no gateway runs it takes JetStream's snapshots, which are compressed and have every
- * acknowledgement. Those are consistent only if nothing changes, so a running deployment is copied by `live.ts`.
+ * Writes a backup of a deployment. While no gateway runs it takes JetStream's snapshots, which are compressed and have
+ * every acknowledgement. Those are consistent only if nothing changes, so a running deployment is copied by `live.ts`.
  */
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -18,7 +18,10 @@ import { patiently } from "./stream-copy.ts";
 const LEASE_KEYS: readonly string[] = ["r.*"];
 const USER_KEYS: readonly string[] = ["u.*"];
 
-/** Creates the job's folder, and removes it again after a failure. `profile` is the one that the settings or the data folder name. */
+/**
+ * Creates the job's folder, and removes it again after a failure. `profile` is the one that the settings or the data
+ * folder name.
+ */
 export async function backUp(job: Job, profile?: Profile): Promise<Manifest> {
   const { api, folder, stream, bucket } = job;
   const [names, topology] = [await api.streamsOf(job), await api.stream(`KV_${bucket}`).find()];

@@ -1,9 +1,10 @@
 /**
- * Backs up a deployment whose gateways run. It only reads, so nothing waits for it and nothing is left behind if it is killed.
+ * Backs up a deployment whose gateways run. It only reads, so nothing waits for it and nothing is left behind if it is
+ * killed.
  *
- * A JetStream snapshot would lose a message that is moved during the transfer: it ends at the sequence at which it began, and
- * skips what has been deleted since. So every stream is followed to its end, in rounds, until one round has missed nothing.
- * See docs/contributors/design/durability.md.
+ * A JetStream snapshot would lose a message that is moved during the transfer: it ends at the sequence at which it
+ * began, and skips what has been deleted since. So every stream is followed to its end, in rounds, until one round has
+ * missed nothing. See docs/contributors/design/durability.md.
  */
 
 import type { StreamInfo } from "@amqp/jetstream";
@@ -58,7 +59,8 @@ async function runRound(job: Job, copies: Map<string, StreamCopy>): Promise<bool
   }
   const bucket = copies.get(`KV_${job.bucket}`) ?? deleted(`KV_${job.bucket}`);
   const streams = [...copies.values()].filter((copy) => copy !== bucket);
-  // Service Bus and delayed messages are deleted as soon as they are settled or moved, so these streams always have gaps.
+  // Service Bus and delayed messages are deleted as soon as they are settled or moved, so these streams always have
+  // gaps.
   const hasGaps = ({ listed: { config } }: StreamCopy): boolean => config.allow_msg_schedules === true;
   await forEachConcurrently(streams.filter(hasGaps), STREAM_CONCURRENCY, (copy) => copy.catchUp());
   await bucket.catchUp();

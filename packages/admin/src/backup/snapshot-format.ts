@@ -1,6 +1,6 @@
 /**
- * Encodes the snapshot that nats-server restores (`server/stream_backup.go` and `server/archive`): entries for the stream's state,
- * its consumers and its messages, in uncompressed chunks of an S2 stream.
+ * Encodes the snapshot that nats-server restores (`server/stream_backup.go` and `server/archive`): entries for the
+ * stream's state, its consumers and its messages, in uncompressed chunks of an S2 stream.
  */
 import type { ArchivedMessage, ConsumerInfo } from "@amqp/jetstream/internal";
 

@@ -1,6 +1,6 @@
 /**
- * Copies a stream that is in use to a spool file. A copy that has reached the stream's end has every message that was stored at
- * that instant, and may have others that were deleted after it had read them.
+ * Copies a stream that is in use to a spool file. A copy that has reached the stream's end has every message that was
+ * stored at that instant, and may have others that were deleted after it had read them.
  */
 import { appendFile, open, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -129,7 +129,9 @@ export class StreamCopy {
     this.#job.progress(`${this.name}: ${Math.round(this.#bytes / 2 ** 20)} MiB`);
   }
 
-  /** A restore applies no rollups, and skips a deletion marker that has expired. So replaced messages are left out here. */
+  /**
+   * A restore applies no rollups, and skips a deletion marker that has expired. So replaced messages are left out here.
+   */
   async *#readSpool(): AsyncIterable<readonly Entry[]> {
     if (this.#batchSizes.length === 0) return;
     const isKept = ({ subject, sequence }: Entry): boolean =>

@@ -156,8 +156,8 @@ function* check(json: JsonFile, vhost: string): Generator<void, Definitions> {
   if (problems.length > 0) throw new BadDefinitions(problems);
   const others = countOthers(file, definitions);
   for (const key of ignored) others.set(key, (others.get(key) ?? 0) + 1);
-  // RabbitMQ also exports objects that it created or named itself, such as amq.rabbitmq.log and amq.gen-…. Its own import skips
-  // such queues.
+  // RabbitMQ also exports objects that it created or named itself, such as amq.rabbitmq.log and amq.gen-…. Its own
+  // import skips such queues.
   const exchanges = definitions.exchanges.filter((exchange) => exchange.name !== "" && isNamedByClient(exchange));
   const queues = definitions.queues.filter(isNamedByClient);
   const portable = definitions.bindings.filter(({ source }) => !source.startsWith("amq.rabbitmq."));
@@ -201,7 +201,9 @@ function isNamedByClient({ name }: { readonly name: string }): boolean {
   return !name.startsWith("amq.");
 }
 
-/** Finds differing definitions of one name. Otherwise the second would fail after much of the file had been imported. */
+/**
+ * Finds differing definitions of one name. Otherwise the second would fail after much of the file had been imported.
+ */
 function contradictions(part: string, items: readonly { readonly vhost: string; readonly name: string }[]): string[] {
   const first = new Map<string, object>();
   return items.flatMap((item, at) => {

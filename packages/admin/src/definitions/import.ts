@@ -1,6 +1,6 @@
 /**
- * Imports definitions in two phases: a plan marks each item as new, present or refused, and the declarations run only if none
- * is refused. It needs only `Management`, so any front end can use it.
+ * Imports definitions in two phases: a plan marks each item as new, present or refused, and the declarations run only
+ * if none is refused. It needs only `Management`, so any front end can use it.
  */
 
 import { isPlacementKey } from "@amqp/core";

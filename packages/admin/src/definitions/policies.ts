@@ -1,6 +1,7 @@
 /**
- * Without the RabbitMQ profile, policies become arguments of the queues and exchanges that they match; the matching policy with
- * the highest priority applies. A client's declaration may omit these arguments, so clients can declare as before.
+ * Without the RabbitMQ profile, policies become arguments of the queues and exchanges that they match; the matching
+ * policy with the highest priority applies. A client's declaration may omit these arguments, so clients can declare as
+ * before.
  */
 import { isPlacementKey } from "@amqp/core";
 import type { JsonObject } from "@amqp/protocols";

@@ -2,7 +2,10 @@
 import { type ConnectionDescription, clientNameOf, hostOf } from "@amqp/core/ports";
 
 export interface NamedClient {
-  /** The name that the client gave its connection, or else its user or library, and its host. It stays the same after a reconnect. */
+  /**
+   * The name that the client gave its connection, or else its user or library, and its host. It stays the same after a
+   * reconnect.
+   */
   readonly name: string;
   readonly user: string;
   /** Its address and port. */

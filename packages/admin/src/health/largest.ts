@@ -1,4 +1,7 @@
-/** Ranks the queues, entities and NATS consumers by their stored bytes. Each gateway measures the virtual hosts that it leads, on request. */
+/**
+ * Ranks the queues, entities and NATS consumers by their stored bytes. Each gateway measures the virtual hosts that it
+ * leads, on request.
+ */
 import type { RunningBroker, StreamStorage } from "@amqp/broker";
 import type { StorageUse } from "@amqp/core/ports";
 import { SharedTopic } from "@amqp/core/ports";
@@ -64,7 +67,9 @@ export class Largest {
     return keepers;
   }
 
-  /** A virtual host that opens on demand has no leader once its clients have left. It stays open for a while after this. */
+  /**
+   * A virtual host that opens on demand has no leader once its clients have left. It stays open for a while after this.
+   */
   async #openUnused(): Promise<void> {
     const open = new Set(this.#broker.inspectors().map(({ vhost }) => vhost));
     const unused = (await this.#broker.virtualHosts()).filter((name) => !open.has(name));

@@ -60,8 +60,8 @@ export class OutageWatch {
   }
 
   /**
-   * The outage that holds up a reading, although `find` has found none. A surviving leader passes the broker's check for a
-   * while, but NATS lists no streams without a quorum. Never rejects.
+   * The outage that holds up a reading, although `find` has found none. A surviving leader passes the broker's check
+   * for a while, but NATS lists no streams without a quorum. Never rejects.
    */
   async findBehind(reading: Promise<unknown>): Promise<Outage | undefined> {
     if ((await within(PROBE_AFTER_MS, Promise.allSettled([reading]))) !== undefined) return undefined;

@@ -12,7 +12,10 @@ const SLOW_UPLOAD_MS = 1_000;
 let reservedBytes = 0;
 let released: PromiseWithResolvers<void> = Promise.withResolvers();
 
-/** Waits for room for the request's body. Resolves to the function that releases it, once the body is not needed any more. */
+/**
+ * Waits for room for the request's body. Resolves to the function that releases it, once the body is not needed any
+ * more.
+ */
 export async function reserveBody(request: IncomingMessage): Promise<() => void> {
   const { "content-length": length, "transfer-encoding": encoding } = request.headers;
   let bytes = encoding === undefined ? Number(length ?? 0) : CHUNKED_BODY_BYTES;

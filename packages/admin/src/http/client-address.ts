@@ -3,8 +3,9 @@ import type { IncomingHttpHeaders } from "node:http";
 import { isLocal } from "@amqp/util";
 
 /**
- * A reverse proxy on this machine names its client in a header. The headers can only make a local peer a remote one, so a client
- * that forges them restricts itself. Limits and login delays must count by `peer`. Both it and the result are `address:port`.
+ * A reverse proxy on this machine names its client in a header. The headers can only make a local peer a remote one, so
+ * a client that forges them restricts itself. Limits and login delays must count by `peer`. Both it and the result are
+ * `address:port`.
  */
 export function clientAddress(peer: string, headers: IncomingHttpHeaders): string {
   if (!isLocal(peer)) return peer;

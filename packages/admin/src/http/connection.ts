@@ -1,6 +1,6 @@
 /**
- * HTTP as one more protocol of the port that AMQP has. The broker accepts the connection, within its limits, and hands over
- * octets; Node's HTTP server reads them as if they came from a socket.
+ * HTTP as one more protocol of the port that AMQP has. The broker accepts the connection, within its limits, and hands
+ * over octets; Node's HTTP server reads them as if they came from a socket.
  *
  *   accepted ── a request with a login ──► logged in ⇄ idle ── too long ──► ended
  *       ├─ a request without one: ended after its answer
@@ -28,8 +28,8 @@ export interface HttpClient {
   /** Makes a stop keep the connection open while the client works on a message. */
   readonly addJob?: (isRunning: () => boolean) => void;
   /**
-   * Logs the client in if `check` accepts its credentials, or returns the reason for the refusal. After failed logins from its
-   * address the client is delayed, as over AMQP.
+   * Logs the client in if `check` accepts its credentials, or returns the reason for the refusal. After failed logins
+   * from its address the client is delayed, as over AMQP.
    */
   login(user: string, check: () => Promise<string | undefined>): Promise<string | undefined>;
 }
@@ -45,7 +45,10 @@ const METHODS = ["GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "PATCH"].map
 /** A logged-in client is disconnected after this long without a request. */
 const IDLE_TIMEOUT_MS = 60_000;
 const MAX_HEADER_BYTES = 16 * 1024;
-/** Before a login, input is parsed in pieces of this size, so a pipelined request is noticed before hundreds more are parsed. */
+/**
+ * Before a login, input is parsed in pieces of this size, so a pipelined request is noticed before hundreds more are
+ * parsed.
+ */
 const PRE_LOGIN_CHUNK_BYTES = 1024;
 /** The allowance for WebSocket framing around an AMQP handshake. */
 const HANDSHAKE_FRAMING_BYTES = 1024;

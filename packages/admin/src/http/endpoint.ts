@@ -1,4 +1,6 @@
-/** The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging. */
+/**
+ * The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging.
+ */
 import { readFile } from "node:fs/promises";
 import { DEFAULT_LIMITS, type Limits, type RunningBroker } from "@amqp/broker";
 import type { SharedProtocol } from "@amqp/protocols";

@@ -1,6 +1,6 @@
 /**
- * Loads Node's HTTP module without an `import`. An import reads every export, and `WebSocket` loads Node's HTTP client, which
- * wastes up to 14 MiB of memory.
+ * Loads Node's HTTP module without an `import`. An import reads every export, and `WebSocket` loads Node's HTTP client,
+ * which wastes up to 14 MiB of memory.
  */
 import type * as Http from "node:http";
 

@@ -12,7 +12,10 @@ export interface OpsConfig {
   readonly hasRabbitMqNames?: boolean;
 }
 
-/** How the page logs a user in at an OpenID provider. Every browser can read it, except for `clientSecret` and `tokenParams`. */
+/**
+ * How the page logs a user in at an OpenID provider. Every browser can read it, except for `clientSecret` and
+ * `tokenParams`.
+ */
 export interface SignOn {
   /** The page also asks for a user and a password. */
   readonly hasPasswords: boolean;

@@ -1,4 +1,7 @@
-/** Wraps the broker's transport, which pushes bytes, as a Node stream, which Node's HTTP server takes in place of a socket. */
+/**
+ * Wraps the broker's transport, which pushes bytes, as a Node stream, which Node's HTTP server takes in place of a
+ * socket.
+ */
 import { Duplex } from "node:stream";
 import type { Transport } from "@amqp/protocols";
 

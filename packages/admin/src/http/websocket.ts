@@ -1,6 +1,6 @@
 /**
- * AMQP over WebSocket, on the port of AMQP: as on a socket, the first bytes identify the protocol. Azure's SDKs ask for the
- * subprotocol AMQPWSB10, others for `amqp` or for none; the path does not matter.
+ * AMQP over WebSocket, on the port of AMQP: as on a socket, the first bytes identify the protocol. Azure's SDKs ask for
+ * the subprotocol AMQPWSB10, others for `amqp` or for none; the path does not matter.
  */
 import type { IncomingMessage } from "node:http";
 import { CLOSE_LINGER_MS, type Protocol, type Transport } from "@amqp/protocols";

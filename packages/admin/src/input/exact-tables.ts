@@ -6,7 +6,10 @@ type Fields = Readonly<Record<string, unknown>>;
 /** 2^53 has 16 digits. */
 const LONG_NUMBER = /\d{16}/;
 
-/** Integers beyond 2^53 in `arguments` and `properties.headers` become bigints, which field tables carry as 64-bit integers. */
+/**
+ * Integers beyond 2^53 in `arguments` and `properties.headers` become bigints, which field tables carry as 64-bit
+ * integers.
+ */
 export function withExactTables(body: Fields, text: string): Fields {
   if (!LONG_NUMBER.test(text)) return body;
   const exact: Fields = JSON.parse(text, (_, value: unknown, { source = "" }: { readonly source?: string } = {}) => {

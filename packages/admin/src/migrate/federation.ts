@@ -23,7 +23,10 @@ export function ownUpstreams({ parameters }: Definitions, names: ReadonlySet<str
   return parameters.filter(({ component, name }) => component === "federation-upstream" && names.has(name));
 }
 
-/** Sets `fedFromHere`. When in doubt it is set: any set of upstreams counts, as does a policy that another one overrides. */
+/**
+ * Sets `fedFromHere`. When in doubt it is set: any set of upstreams counts, as does a policy that another one
+ * overrides.
+ */
 export function withFederation(
   queues: readonly LiveQueue[],
   all: Definitions,

@@ -1,9 +1,9 @@
 /**
- * Moves one queue of RabbitMQ in rounds: it takes a known number of messages, stores them, cancels its consumer, and acknowledges.
- * Between rounds it holds nothing, so a stop returns nothing.
+ * Moves one queue of RabbitMQ in rounds: it takes a known number of messages, stores them, cancels its consumer, and
+ * acknowledges. Between rounds it holds nothing, so a stop returns nothing.
  *
- * RabbitMQ counts every returned message towards a quorum queue's delivery limit. Messages that have failed before are therefore
- * taken one at a time, and one that is on its last delivery is replaced by a copy instead of being returned.
+ * RabbitMQ counts every returned message towards a quorum queue's delivery limit. Messages that have failed before are
+ * therefore taken one at a time, and one that is on its last delivery is replaced by a copy instead of being returned.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -310,7 +310,10 @@ class Unmovable extends NeedsUser {
   }
 }
 
-/** Addresses a delivery to its queue on this broker. Only this queue gets the message, but its consumers see the exchange and key that they dispatch on. */
+/**
+ * Addresses a delivery to its queue on this broker. Only this queue gets the message, but its consumers see the
+ * exchange and key that they dispatch on.
+ */
 function toOutgoing({ message, queue }: RemoteDelivery): OutgoingMessage {
   const { properties, body, ...origin } = fromRequeuedCopy(message);
   return { exchange: "", routingKey: queue, mandatory: true, properties, body, origin };

@@ -107,8 +107,9 @@ export class RabbitMq {
   }
 
   /**
-   * By default the management URL's host and login, with the port that RabbitMQ reports. A login that came over HTTPS is not sent
-   * without TLS. @throws BootError
+   * By default the management URL's host and login, with the port that RabbitMQ reports. A login that came over HTTPS
+   * is not sent without TLS.
+   * @throws BootError
    */
   amqpUri({ listeners = [] }: Overview, given: string | undefined): AmqpUri {
     const ports = new Map(listeners.map(({ protocol, port }) => [protocol, port]));

@@ -22,7 +22,10 @@ export class StoredMessages {
     return this.#round.splice(0).length;
   }
 
-  /** Expects the round's messages back. Unless they are sure to return, only an id tells them from other messages with the same content. */
+  /**
+   * Expects the round's messages back. Unless they are sure to return, only an id tells them from other messages with
+   * the same content.
+   */
   connectionLost({ willReturn }: { readonly willReturn: boolean }): void {
     for (const { digest, hasId } of this.#round.splice(0))
       if (willReturn || hasId) this.#expected.set(digest, (this.#expected.get(digest) ?? 0) + 1);

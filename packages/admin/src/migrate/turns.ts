@@ -1,4 +1,7 @@
-/** Bounds the memory of a migration and its load on NATS: only a few queues hold messages at a time, in the order of their asking. */
+/**
+ * Bounds the memory of a migration and its load on NATS: only a few queues hold messages at a time, in the order of
+ * their asking.
+ */
 
 const MAX_TURNS = 4;
 const MAX_WAITING_BYTES = 32 * 1024 * 1024;

@@ -1,4 +1,6 @@
-/** Outlets in JSON: as the management API and definitions files take them, and as the API and the commands report them. */
+/**
+ * Outlets in JSON: as the management API and definitions files take them, and as the API and the commands report them.
+ */
 import { MAX_OUTLET_EXPIRES_SECONDS, type Outlet, type OutletReport } from "@amqp/core/ports";
 import * as v from "valibot";
 import { flag, integer, only, text } from "../input/fields.ts";

@@ -1,7 +1,8 @@
 /**
- * An inlet gives a NATS publisher every route of an exchange. It has three parts of the same name: a fanout exchange, a queue, and a
- * shovel from that queue to the exchange. The shovel is created first, because it proves that the other two belong to an inlet.
- * A guard in the virtual host's settings protects the queue and the exchange (`core/src/ports/inlets.ts`).
+ * An inlet gives a NATS publisher every route of an exchange. It has three parts of the same name: a fanout exchange, a
+ * queue, and a shovel from that queue to the exchange. The shovel is created first, because it proves that the other
+ * two belong to an inlet. A guard in the virtual host's settings protects the queue and the exchange
+ * (`core/src/ports/inlets.ts`).
  */
 import { isDeepStrictEqual } from "node:util";
 import { type InletGuard, inletGuardChange, inletGuardsIn, isRefusal, type Refusal } from "@amqp/core/ports";
@@ -100,7 +101,9 @@ function findInlet(root: Management, vhost: string, name: string): Inlet | undef
   return inletsIn(root).find((each) => each.vhost === vhost && each.name === name);
 }
 
-/** Creates an inlet, or its missing parts. `management` is that of its virtual host. @throws InletError, InvalidShovel */
+/**
+ * Creates an inlet, or its missing parts. `management` is that of its virtual host. @throws InletError, InvalidShovel
+ */
 export async function setInlet(
   root: Management,
   management: Management,

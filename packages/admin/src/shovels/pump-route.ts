@@ -38,7 +38,9 @@ export function unlessInvalid(message: OutgoingMessage, destination: LocalEndpoi
 /** The pump opens each endpoint, has it prepared, and closes it. `lost` is called if an endpoint ends by itself. */
 export interface PumpRoute<Source = Endpoint, Destination = Endpoint, Outgoing = OutgoingMessage> {
   openSource(lost: (error: Error) => void, signal: AbortSignal): Promise<Source>;
-  /** Starts to consume. Resolves to the number of messages after which the pump is done; only the first answer counts. */
+  /**
+   * Starts to consume. Resolves to the number of messages after which the pump is done; only the first answer counts.
+   */
   prepareSource(source: Source, receiver: PumpReceiver): Promise<number>;
   openDestination(lost: (error: Error) => void, signal: AbortSignal): Promise<Destination>;
   prepareDestination(destination: Destination): Promise<unknown>;

@@ -1,8 +1,10 @@
 /**
- * Passes the properties of messages through amqplib as bytes. Its own conversion rounds 64-bit integers, narrows the types of
- * numbers, damages strings that are not UTF-8 and drops `cluster-id`. It also pauses the reading, for which amqplib has no call.
+ * Passes the properties of messages through amqplib as bytes. Its own conversion rounds 64-bit integers, narrows the
+ * types of numbers, damages strings that are not UTF-8 and drops `cluster-id`. It also pauses the reading, for which
+ * amqplib has no call.
  *
- * This uses members that amqplib does not document, so its version is pinned and the tests of shovels compare the bytes.
+ * This uses members that amqplib does not document, so its version is pinned and the tests of shovels compare the
+ * bytes.
  */
 import type { OutgoingMessage } from "@amqp/protocols";
 import type { ChannelModel, ConfirmChannel, Message } from "amqplib";

@@ -1,6 +1,7 @@
 /**
- * The features that a broker stores with its data, as metadata of the bucket's stream. Unlike a key of the bucket, metadata can be
- * written while the storage is full, and read before the embedded server starts, whose own settings depend on the profile.
+ * The features that a broker stores with its data, as metadata of the bucket's stream. Unlike a key of the bucket,
+ * metadata can be written while the storage is full, and read before the embedded server starts, whose own settings
+ * depend on the profile.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";

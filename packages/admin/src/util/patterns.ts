@@ -1,6 +1,6 @@
 /**
- * Matches names against users' regular expressions, one request at a time. An expression can run until its time limit and blocks
- * the process meanwhile, so a pause in proportion follows each one.
+ * Matches names against users' regular expressions, one request at a time. An expression can run until its time limit
+ * and blocks the process meanwhile, so a pause in proportion follows each one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { allMatches } from "@amqp/core";

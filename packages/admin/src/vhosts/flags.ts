@@ -1,4 +1,6 @@
-/** A virtual host's flags, which are stored as parameters of `/`. `tracing` is only reported back: nothing is traced. */
+/**
+ * A virtual host's flags, which are stored as parameters of `/`. `tracing` is only reported back: nothing is traced.
+ */
 
 import type { SettingsChange } from "@amqp/core/ports";
 import type { Management } from "@amqp/protocols";

@@ -1,4 +1,6 @@
-/** The limits of virtual hosts and users, by the names of RabbitMQ's HTTP API and definitions. A negative limit is none. */
+/**
+ * The limits of virtual hosts and users, by the names of RabbitMQ's HTTP API and definitions. A negative limit is none.
+ */
 import { InvalidUser, type User } from "@amqp/broker";
 import type { JsonObject, Management } from "@amqp/protocols";
 

@@ -1,4 +1,7 @@
-/** The limits of a namespace and of the deployment, for queues, bindings and exchanges that are created over HTTP or imported. */
+/**
+ * The limits of a namespace and of the deployment, for queues, bindings and exchanges that are created over HTTP or
+ * imported.
+ */
 import { DEFAULT_LIMITS, type Limits } from "@amqp/broker";
 import type { Management } from "@amqp/protocols";
 
@@ -26,7 +29,10 @@ export function lackOfRoom(
   return `the virtual host has ${present} ${kind}, and ${count} more would exceed its limit of ${limit}: delete some, or raise ${setting}`;
 }
 
-/** Why new durable queues of these types do not fit the deployment. It asks the gateways, because a command does not know their limit. */
+/**
+ * Why new durable queues of these types do not fit the deployment. It asks the gateways, because a command does not
+ * know their limit.
+ */
 export async function lackOfReplicatedRoom(
   { inspector }: Management,
   types: readonly string[],

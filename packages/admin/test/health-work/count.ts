@@ -2,8 +2,9 @@
 //
 //     node --conditions=@amqp/source count.ts QUEUES SEED
 //
-// A unit is one execution of a block of source code, by V8's coverage counters. So the count covers every rule, and does not depend
-// on the machine. The counters must run before the rules are compiled, which is why this is a program of its own.
+// A unit is one execution of a block of source code, by V8's coverage counters. So the count covers every rule, and
+// does not depend on the machine. The counters must run before the rules are compiled, which is why this is a program
+// of its own.
 import { Session } from "node:inspector";
 import { drawBroker } from "./topology.ts";
 

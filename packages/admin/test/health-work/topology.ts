@@ -1,4 +1,5 @@
-// A broker with a drawn topology, in which every kind of binding and of trouble occurs in proportion to the number of queues.
+// A broker with a drawn topology, in which every kind of binding and of trouble occurs in proportion to the number of
+// queues.
 import type { RunningBroker } from "@amqp/broker";
 
 const SHARED = { dlx: "topic", hub: "topic", direct: "direct", fanout: "fanout", headers: "headers" } as const;

@@ -1,4 +1,5 @@
-// A broker in memory on a simulated clock, which reports what a gateway's inspector would. It counts with the gateway's own classes.
+// A broker in memory on a simulated clock, which reports what a gateway's inspector would. It counts with the gateway's
+// own classes.
 import type { RunningBroker } from "@amqp/broker";
 import { Clients, QueueTraffic } from "@amqp/core";
 import { LOOP_RETURNS, type Mute, type RefusalName, refuse } from "@amqp/core/ports";

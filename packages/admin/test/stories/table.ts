@@ -76,7 +76,9 @@ function visit(
   b.every(each, () => b.now <= until && b.after(stays, b.consume("work", prefetch, handle).close));
 }
 
-/** Declares a dead-letter queue, or a queue that returns messages to `work`, and returns the options that lead there. */
+/**
+ * Declares a dead-letter queue, or a queue that returns messages to `work`, and returns the options that lead there.
+ */
 function deadLetters(b: Model, retrySeconds?: number): QueueOptions {
   const name = retrySeconds === undefined ? "graveyard" : "wait";
   b.queue(name, retrySeconds === undefined ? {} : { ...to("work"), ttl: 1000 * retrySeconds });

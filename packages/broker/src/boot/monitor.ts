@@ -49,7 +49,10 @@ export interface BrokerStatistics extends ConnectionStatistics {
   readonly latencies: {
     /** Upper bounds of the buckets of all three histograms, in seconds. */
     readonly bounds: readonly number[];
-    /** The time to store a message (sampling one publish at a time), to answer a no-wait pull, and to answer an API call. */
+    /**
+     * The time to store a message (sampling one publish at a time), to answer a no-wait pull, and to answer an API
+     * call.
+     */
     readonly publish: LatencyCounts;
     readonly pull: LatencyCounts;
     readonly api: LatencyCounts;
@@ -73,7 +76,10 @@ export interface StreamStatus {
   readonly isLeader: boolean;
   /** On the leader: the consumer that needs the first message, as a rule a queue, so that the stream is not trimmed. */
   readonly heldBy: string | undefined;
-  /** On the shared stream: the durable queues and Service Bus entities of the deployment, if they are replicated or limited. */
+  /**
+   * On the shared stream: the durable queues and Service Bus entities of the deployment, if they are replicated or
+   * limited.
+   */
   readonly replicatedQueues?: { readonly count: number; readonly limit: number | undefined } | undefined;
 }
 
@@ -227,7 +233,9 @@ export class Monitor {
     });
   }
 
-  /** By account and stream: the size at which the stream fills its account. An account that does not answer is left out. */
+  /**
+   * By account and stream: the size at which the stream fills its account. An account that does not answer is left out.
+   */
   async #accountLimits(): Promise<ReadonlyMap<string, ReadonlyMap<string, number | undefined>>> {
     const reading = [...this.#monitored.storage].map(async ([account, read]) => {
       const limited = (await withTimeout(read()).catch(() => [])).filter(({ limitedBy }) => limitedBy === "account");

@@ -1,6 +1,6 @@
 /**
- * Opens a virtual host for one NATS login. It shares its process's gateway, and publishes over the login's own connection. The
- * gateway's login pulls and acknowledges, after NATS has confirmed that this one may.
+ * Opens a virtual host for one NATS login. It shares its process's gateway, and publishes over the login's own
+ * connection. The gateway's login pulls and acknowledges, after NATS has confirmed that this one may.
  */
 
 import { Health, JetStreamListeners, type LocalVirtualHost } from "@amqp/core";

@@ -5,7 +5,9 @@ import type { Storage } from "./open-virtual-host.ts";
 
 const KEY = "store-id";
 
-/** Returns the bucket's random id, which the first call stores. If that fails, the id is one that no other call returns. */
+/**
+ * Returns the bucket's random id, which the first call stores. If that fails, the id is one that no other call returns.
+ */
 export async function readStoreId({ virtualHost: { bucket, natsTimeout, log } }: Storage): Promise<string> {
   const id = randomUUID();
   const readOrCreate = async (): Promise<string> => {

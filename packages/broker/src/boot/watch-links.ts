@@ -1,4 +1,7 @@
-/** Moves a broker's connections and JetStream leaders away from a broken link between NATS servers, and raises an alarm while that fails. */
+/**
+ * Moves a broker's connections and JetStream leaders away from a broken link between NATS servers, and raises an alarm
+ * while that fails.
+ */
 
 import { LeaderMover } from "@amqp/core/nats";
 import { type AlarmLabels, AlarmWatch, type Log } from "@amqp/core/ports";

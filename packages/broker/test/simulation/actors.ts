@@ -70,7 +70,8 @@ export class Actor {
 
   /** Ends the drain, and deletes the queues. */
   async finish() {
-    // An exclusive queue's connection has lived through the faults, and is told to connect again if they have voided an acknowledgement.
+    // An exclusive queue's connection has lived through the faults, and is told to connect again if they have voided an
+    // acknowledgement.
     if (this.#role === "exclusive" && this.#drainer?.isOpen)
       await this.#drainer.count(this.queue).catch((error: Error) => {
         if (error.message !== refuse("stood-still").text) throw error;

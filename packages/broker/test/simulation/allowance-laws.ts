@@ -1,4 +1,5 @@
-// Checks the relations that `AllowanceCounters` states, around each call of every allowance. Importing this file installs the checks.
+// Checks the relations that `AllowanceCounters` states, around each call of every allowance. Importing this file
+// installs the checks.
 import { Allowance } from "../../../core/src/queue/owner/reader/allowance.ts";
 import { violate } from "./site.ts";
 

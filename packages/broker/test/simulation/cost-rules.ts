@@ -1,4 +1,5 @@
-// The bytes that a gateway reads and keeps, and those that NATS stores. A scenario's name begins with its fault in planted.ts.
+// The bytes that a gateway reads and keeps, and those that NATS stores. A scenario's name begins with its fault in
+// planted.ts.
 import { deepStrictEqual, ok } from "node:assert";
 import type { Received } from "./client.ts";
 import { prepare } from "./prepare.ts";
@@ -15,7 +16,10 @@ const BALLAST = {
 } as const;
 const MAX_BALLAST_READS = 10;
 
-/** Stores 30 MB that no client takes, under the law that no cursor reads more than a third of it. Returns the total of reads. */
+/**
+ * Stores 30 MB that no client takes, under the law that no cursor reads more than a third of it. Returns the total of
+ * reads.
+ */
 export function storeBallast({ nats }: Site) {
   const reads = new Map<unknown, number>();
   nats.readByCursor = ({ subject }, cursor) => {

@@ -1,4 +1,5 @@
-// Whole gateways on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario PATTERN] [--plant NAME] [--servicebus]
+// Whole gateways on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario
+// PATTERN] [--plant NAME] [--servicebus]
 import { parseArgs } from "node:util";
 import { PLANTED } from "./planted.ts";
 import { PLANTED_FOR_SEEDS } from "./planted-owner.ts";

@@ -1,4 +1,5 @@
-// Scenarios for a queue's owner, its takeover and its sessions. A name with a colon begins with its fault in planted-owner.ts.
+// Scenarios for a queue's owner, its takeover and its sessions. A name with a colon begins with its fault in
+// planted-owner.ts.
 
 import { deepStrictEqual, ok, rejects } from "node:assert";
 import { Crashes } from "../../../core/src/gateways/crashes.ts";

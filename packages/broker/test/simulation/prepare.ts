@@ -2,7 +2,10 @@ import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { Client, type Received } from "./client.ts";
 import { EXCHANGE, type Gateway, type Settings, Site } from "./site.ts";
 
-/** Two gateways, of which the first leads. The follower's client has a queue, whose messages a second queue keeps in the stream. */
+/**
+ * Two gateways, of which the first leads. The follower's client has a queue, whose messages a second queue keeps in the
+ * stream.
+ */
 export async function prepare(spec: Partial<QueueSpec> = {}, settings: Settings = {}) {
   const site = new Site(settings);
   const [leader, follower] = [await site.start(), await site.start()];

@@ -7,7 +7,10 @@ import { sleep } from "./time.ts";
 
 const BACKLOG = 40;
 
-/** The follower's client settles more messages than the latest ones that a gateway remembers, and the stream takes no checkpoint. */
+/**
+ * The follower's client settles more messages than the latest ones that a gateway remembers, and the stream takes no
+ * checkpoint.
+ */
 async function settleUnstored(owner: "leader" | "follower", how: "ack" | "discard") {
   setLimit("state/recent-acks.ts MIN_REMEMBERED", 4);
   setLimit("client/unacked.ts MAX_REMEMBERED_SETTLEMENTS", 4);

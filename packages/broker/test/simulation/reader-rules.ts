@@ -1,4 +1,5 @@
-// One order of events for each rule of the reader (docs/contributors/design/reader.md). A name begins with its fault in planted.ts.
+// One order of events for each rule of the reader (docs/contributors/design/reader.md). A name begins with its fault in
+// planted.ts.
 import { deepStrictEqual, ok } from "node:assert";
 import "./allowance-laws.ts";
 import type { Received } from "./client.ts";

@@ -1,4 +1,5 @@
-// Clients that only keep temporary queues, and the laws for deleting those. The bucket's writes are judged as they happen.
+// Clients that only keep temporary queues, and the laws for deleting those. The bucket's writes are judged as they
+// happen.
 import type { Entry } from "@amqp/topology";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
 import { Client, Failed } from "./client.ts";

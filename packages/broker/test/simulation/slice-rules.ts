@@ -1,4 +1,5 @@
-// Work that is cut into slices, and what a gateway reads for idle queues. A scenario's name begins with its fault in planted.ts.
+// Work that is cut into slices, and what a gateway reads for idle queues. A scenario's name begins with its fault in
+// planted.ts.
 import { deepStrictEqual, ok } from "node:assert";
 import { Client, type Received } from "./client.ts";
 import { prepare } from "./prepare.ts";

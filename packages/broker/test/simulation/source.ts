@@ -1,4 +1,5 @@
-// Changes the source as it is loaded: its limits become variables, and a fault may be planted. A text that is not found is an error.
+// Changes the source as it is loaded: its limits become variables, and a fault may be planted. A text that is not found
+// is an error.
 import { registerHooks } from "node:module";
 import { random } from "./time.ts";
 

@@ -21,7 +21,10 @@ async function expectKeptThenDeleted(site: Site, end: () => unknown = ignore) {
   ok(await until(() => !exists(site), 40_000), "the unused queue stays");
 }
 
-/** Both gateways have a consumer. The follower has a lease again after a lapse, and the leader has not heard of its consumer yet. */
+/**
+ * Both gateways have a consumer. The follower has a lease again after a lapse, and the leader has not heard of its
+ * consumer yet.
+ */
 async function afterLapse(spec: Partial<QueueSpec>) {
   const prepared = await prepare(spec);
   const { site, follower, client, connect } = prepared;

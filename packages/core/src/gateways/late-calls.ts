@@ -1,9 +1,9 @@
 /**
  * Keeps a call between gateways from taking effect after its caller has had the answer to a repeat.
  *
- * A partition can delay an attempt for as long as it lasts. A client may have undone the operation by then: a late deletion would
- * remove the queue that was declared again, with its messages. A late attempt is refused with {@link NotLeading}, so that a
- * caller that still waits repeats it.
+ * A partition can delay an attempt for as long as it lasts. A client may have undone the operation by then: a late
+ * deletion would remove the queue that was declared again, with its messages. A late attempt is refused with
+ * {@link NotLeading}, so that a caller that still waits repeats it.
  */
 
 import { Discarded } from "../ports/jetstream.ts";

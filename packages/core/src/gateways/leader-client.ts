@@ -1,8 +1,8 @@
 /**
  * Calling the topology leader: in this process, or by RPC on another gateway.
  *
- * The client finds the leader, repeats the call if another one took over, and resolves when the local cache shows the result.
- * Every operation may be repeated after an unknown outcome.
+ * The client finds the leader, repeats the call if another one took over, and resolves when the local cache shows the
+ * result. Every operation may be repeated after an unknown outcome.
  */
 
 import { setMaxListeners } from "node:events";
@@ -126,7 +126,10 @@ export class LeaderClient {
     this.#lifetime.end();
   }
 
-  /** The leader may have the call, and still be waiting to begin it. The stamp also makes it refuse an attempt that comes late. */
+  /**
+   * The leader may have the call, and still be waiting to begin it. The stamp also makes it refuse an attempt that
+   * comes late.
+   */
   #cancel(attempts: CallAttempts): void {
     const { topology, gateways, rpc } = this.#parts;
     const leader = topology.leader();
@@ -136,7 +139,10 @@ export class LeaderClient {
         .catch(() => undefined);
   }
 
-  /** Resolves to true when a leader answers, or to false after a while. All waiting calls share one search, since there may be one for each queue. */
+  /**
+   * Resolves to true when a leader answers, or to false after a while. All waiting calls share one search, since there
+   * may be one for each queue.
+   */
   async #findLeader(): Promise<boolean> {
     const { topology, election, gateways, isRolledBack } = this.#parts;
     const end = performance.now() + MAX_SEARCH_MS;

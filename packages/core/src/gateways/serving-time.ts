@@ -1,6 +1,7 @@
 /**
- * Measures the time in which this process was in touch with the bucket, by the monotonic clock. The time stops by itself unless it is
- * confirmed again and again, so an outage, an election or a pause of the process does not count even if nothing reports it.
+ * Measures the time in which this process was in touch with the bucket, by the monotonic clock. The time stops by
+ * itself unless it is confirmed again and again, so an outage, an election or a pause of the process does not count
+ * even if nothing reports it.
  */
 import { CONFIRMED_FOR_MS } from "../util/lease-times.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Asks NATS whether a login may perform an operation. Names are subject tokens, except those of `mayRead` and `mayList`. An empty
- * name has no bucket key to check: the operation itself refuses it.
+ * Asks NATS whether a login may perform an operation. Names are subject tokens, except those of `mayRead` and
+ * `mayList`. An empty name has no bucket key to check: the operation itself refuses it.
  */
 import { bindingKey, type DeadLetterPolicy, exchangeKey, queueKey, SETTINGS_KEY } from "@amqp/topology";
 import { isFault, toName, toWord } from "@amqp/translator";
@@ -57,7 +57,9 @@ export class Access {
     return queue === "" ? undefined : await this.mayConfigure(queueKey(queue), need("configure", "queue", queue));
   }
 
-  /** The gateway's login publishes dead letters, so whoever directs messages to an exchange must be permitted to use it. */
+  /**
+   * The gateway's login publishes dead letters, so whoever directs messages to an exchange must be permitted to use it.
+   */
   async mayForward(
     kind: Need["kind"],
     source: string,
@@ -92,7 +94,10 @@ export class Access {
     return this.toRefusal(await this.#permissions?.read(toWord("queue", name)), { right: "read", kind: "queue", name });
   }
 
-  /** Checks the right to see reports on an object's messages. Pages repeat this for many objects, so a refusal logs nothing. */
+  /**
+   * Checks the right to see reports on an object's messages. Pages repeat this for many objects, so a refusal logs
+   * nothing.
+   */
   async mayList(kind: Need["kind"], name: string): Promise<Refusal | undefined> {
     const principal = this.#principal;
     const read: Need = { right: "read", kind, name };
@@ -133,7 +138,10 @@ export class Access {
     if (denied !== undefined) this.#revoked?.(denied);
   }
 
-  /** The refusal for a subject that NATS has denied. It names the missing one of `needs`, or the last if that is unknown. */
+  /**
+   * The refusal for a subject that NATS has denied. It names the missing one of `needs`, or the last if that is
+   * unknown.
+   */
   toRefusal(denied: string | undefined, ...needs: readonly Need[]): Refusal | undefined {
     if (denied === undefined) return undefined;
     const principal = this.#principal;

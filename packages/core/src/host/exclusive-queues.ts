@@ -1,4 +1,7 @@
-/** Deletes the exclusive queues of this gateway's connections when those close. While the gateway lives, no other one does. */
+/**
+ * Deletes the exclusive queues of this gateway's connections when those close. While the gateway lives, no other one
+ * does.
+ */
 
 import type { Queue } from "@amqp/topology";
 import type { Lifetime } from "@amqp/util";

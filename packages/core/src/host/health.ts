@@ -1,8 +1,8 @@
 /**
  * Tracks whether this virtual host can serve, and notifies its front ends.
  *
- * Publishers are blocked while JetStream is disconnected, has no leader, or the stream is full. Connections are closed when
- * JetStream, or this gateway's lease, stays away for longer than AMQP_NATS_TIMEOUT.
+ * Publishers are blocked while JetStream is disconnected, has no leader, or the stream is full. Connections are closed
+ * when JetStream, or this gateway's lease, stays away for longer than AMQP_NATS_TIMEOUT.
  *
  *   healthy ⇄ failing → (longer than the timeout) → closed → (all is well again) → healthy
  *
@@ -238,7 +238,8 @@ export class JetStreamListeners implements JetStreamListener {
   }
 
   /**
-   * Notifies the virtual host that the consumer belongs to. One without a tenant ignores consumers that are not its queues.
+   * Notifies the virtual host that the consumer belongs to. One without a tenant ignores consumers that are not its
+   * queues.
    */
   consumerLeaderChanged(consumer: string): void {
     for (const [listener, prefix] of this.#joined)

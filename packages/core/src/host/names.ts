@@ -2,8 +2,8 @@
  * Validates the names of queues and exchanges: by the rules of the specification, or allowing any name (`AMQP_NAMES`).
  *
  * Every operation that looks up or creates a name checks it here first, so that an invalid name gets the same refusal
- * everywhere. Deleting and unbinding skip the check, since an invalid name cannot exist. Inside core/, queues and exchanges are
- * identified by their words: their names as subject tokens (`toWord` of the translator).
+ * everywhere. Deleting and unbinding skip the check, since an invalid name cannot exist. Inside core/, queues and
+ * exchanges are identified by their words: their names as subject tokens (`toWord` of the translator).
  */
 
 import type { Topology } from "@amqp/topology";

@@ -1,6 +1,6 @@
 /**
- * Creates and deletes outlets. The definition is stored before the consumer is created, and removed after it is deleted, so every
- * gateway adds the copies for as long as the consumer exists. An interrupted change can be repeated.
+ * Creates and deletes outlets. The definition is stored before the consumer is created, and removed after it is
+ * deleted, so every gateway adds the copies for as long as the consumer exists. An interrupted change can be repeated.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Topology } from "@amqp/topology";

@@ -1,6 +1,7 @@
 /**
- * Recognises a bind that repeats one which the leader has completed, so that it needs no request. Frameworks send such binds before
- * their publishes. An unbind or a deletion ends only when every gateway with a lease knows of it, so that gateway's cache is current.
+ * Recognises a bind that repeats one which the leader has completed, so that it needs no request. Frameworks send such
+ * binds before their publishes. An unbind or a deletion ends only when every gateway with a lease knows of it, so that
+ * gateway's cache is current.
  */
 import { openInterval, type Topology } from "@amqp/topology";
 import { isForeign } from "../leader/context.ts";

@@ -1,8 +1,8 @@
 /**
  * Direct reply-to: a client receives replies at an address of its own, without a queue.
  *
- * A reply is handed over between gateways by NATS itself and is not stored: it is lost if its receiver has gone, or NATS is
- * unavailable. The address names the process and the receiver, both by random ids that nobody can guess.
+ * A reply is handed over between gateways by NATS itself and is not stored: it is lost if its receiver has gone, or
+ * NATS is unavailable. The address names the process and the receiver, both by random ids that nobody can guess.
  */
 import { natsNow } from "@amqp/jetstream/util";
 import { uniqueId } from "../gateways/gateway-lease.ts";

@@ -1,4 +1,7 @@
-/** Recognises a queue that has nothing to count. A recovering client declares thousands of those, and an owner for each costs seven requests. */
+/**
+ * Recognises a queue that has nothing to count. A recovering client declares thousands of those, and an owner for each
+ * costs seven requests.
+ */
 import type { Queue } from "@amqp/topology";
 import { usesReader } from "../ports/queue-storage.ts";
 import { isCheapToSearch } from "../reader/seek.ts";
@@ -10,7 +13,9 @@ const MAX_FILTERS = 4;
 const STATE_MAX_AGE_MS = 1_000;
 const ANSWER_TIMEOUT_MS = 250;
 
-/** Whether the queue has no consumer on any gateway, and no message in the stream. False if that is not cheap to prove. */
+/**
+ * Whether the queue has no consumer on any gateway, and no message in the stream. False if that is not cheap to prove.
+ */
 export async function isUnused({ context }: LocalGateway, queue: Queue): Promise<boolean> {
   const { topology, jetstream, gateways, localQueues } = context;
   const { name } = queue;

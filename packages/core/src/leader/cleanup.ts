@@ -1,6 +1,6 @@
 /**
- * Cleans up after a queue's operations: removes filters that no binding needs any more, and finishes interrupted deletions and
- * unbinds.
+ * Cleans up after a queue's operations: removes filters that no binding needs any more, and finishes interrupted
+ * deletions and unbinds.
  *
  * A filter is removed only when every message of its closed interval is acknowledged.
  */
@@ -69,8 +69,8 @@ export class Cleanup {
   }
 
   /**
-   * Searches for consumers without a queue, on a cluster again and again. NATS servers without a leader execute requests late, and deny that a
-   * consumer exists, so neither a deletion nor one search is final.
+   * Searches for consumers without a queue, on a cluster again and again. NATS servers without a leader execute
+   * requests late, and deny that a consumer exists, so neither a deletion nor one search is final.
    */
   searchOrphansLater({ isRepeat = false }: { isRepeat?: boolean } = {}): void {
     this.#cancelSearch?.();
@@ -142,8 +142,8 @@ export class Cleanup {
   }
 
   /**
-   * Deletes the consumer of an interrupted deletion or declaration. A durable queue's consumer with messages is deleted only if the bucket
-   * proves that its queue was deleted: the record may have been lost instead.
+   * Deletes the consumer of an interrupted deletion or declaration. A durable queue's consumer with messages is deleted
+   * only if the bucket proves that its queue was deleted: the record may have been lost instead.
    */
   async #deleteOrphan(name: string): Promise<void> {
     const { jetstream, topology, election, log } = this.#context;

@@ -1,6 +1,6 @@
 /**
- * Updates the consumers of queues, and remembers their configurations. An update replaces the whole configuration and has no
- * compare-and-set, so only the leader sends one, under the queue's mutex.
+ * Updates the consumers of queues, and remembers their configurations. An update replaces the whole configuration and
+ * has no compare-and-set, so only the leader sends one, under the queue's mutex.
  */
 
 import type { Queue } from "@amqp/topology";
@@ -94,8 +94,8 @@ export class ConsumerFilters {
   }
 
   /**
-   * Sets the consumer's filters to exactly these (an antichain). False if there is no such consumer. Messages that no filter matches
-   * are lost to the queue: the caller has checked that none is needed.
+   * Sets the consumer's filters to exactly these (an antichain). False if there is no such consumer. Messages that no
+   * filter matches are lost to the queue: the caller has checked that none is needed.
    */
   async write(queue: Queue, filters: readonly string[]): Promise<boolean> {
     if (this.match(queue, filters)) return true;
@@ -116,7 +116,10 @@ export class ConsumerFilters {
     await purgeFence.passed(name, topology.revision);
   }
 
-  /** Has JetStream requeue the unacknowledged messages, by a brief ack wait. If this fails, the next {@link write} restores it. */
+  /**
+   * Has JetStream requeue the unacknowledged messages, by a brief ack wait. If this fails, the next {@link write}
+   * restores it.
+   */
   async redeliver(queue: Queue, attempt: number): Promise<boolean> {
     const present = await this.read(queue);
     if (present?.queueId !== queue.id || !(await this.#update({ ...present, ackWaitMs: BRIEF_ACK_WAIT_MS })))
@@ -137,8 +140,8 @@ export class ConsumerFilters {
   }
 
   /**
-   * Whether another update, which has left that state, may have come between this leader's read and its own update. At any other time
-   * the next read finds it, or only its answer was late.
+   * Whether another update, which has left that state, may have come between this leader's read and its own update. At
+   * any other time the next read finds it, or only its answer was late.
    */
   mayHide({ queue, deliveredSequence }: ConsumerState): boolean {
     const readAt = this.#readAt.get(queue);

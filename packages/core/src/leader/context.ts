@@ -1,6 +1,6 @@
 /**
- * What the leader needs of its gateway, and the checks that several operations begin with: whether a queue exists, and whether a
- * client may use it.
+ * What the leader needs of its gateway, and the checks that several operations begin with: whether a queue exists, and
+ * whether a client may use it.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -104,7 +104,9 @@ export async function retryConflicts<T>(context: LeaderContext, attempt: () => P
   throw new Error("the topology bucket kept changing under a write; is another program writing to it?");
 }
 
-/** Writes the fields that `change` returns, unless the queue is gone or has them. The caller holds the queue's mutex. */
+/**
+ * Writes the fields that `change` returns, unless the queue is gone or has them. The caller holds the queue's mutex.
+ */
 export async function changeQueue(
   context: LeaderContext,
   { name, id }: Queue,
@@ -123,7 +125,9 @@ export async function changeQueue(
 
 const LEADER_RETRY_MS = 1_000;
 
-/** A background task of the topology leader. It ends with the lease: the next leader starts its own when it takes over. */
+/**
+ * A background task of the topology leader. It ends with the lease: the next leader starts its own when it takes over.
+ */
 export function leaderTask(
   { election, log, lifetime }: LeaderContext,
   name: string,

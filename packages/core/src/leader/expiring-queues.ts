@@ -1,6 +1,6 @@
 /**
- * Keeps `QueueRecord.hasExpiring`. A queue with this mark has an owner that watches its head, as one with `x-message-ttl` has.
- * The mark is removed from empty queues, so that idle queues cost nothing.
+ * Keeps `QueueRecord.hasExpiring`. A queue with this mark has an owner that watches its head, as one with
+ * `x-message-ttl` has. The mark is removed from empty queues, so that idle queues cost nothing.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";

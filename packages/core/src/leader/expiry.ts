@@ -1,6 +1,6 @@
 /**
- * What happens to queues without a client. The leader deletes unused ones (`x-expires`), and gives an owner to those whose messages
- * expire or overflow. The owner does the rest.
+ * What happens to queues without a client. The leader deletes unused ones (`x-expires`), and gives an owner to those
+ * whose messages expire or overflow. The owner does the rest.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -48,7 +48,9 @@ export class Expiry {
     this.messages = new ExpiringQueues(context, (queue) => subscriptions.has(queue));
   }
 
-  /** Called when this gateway begins to lead. How long queues have been unused is unknown, so their idle time restarts. */
+  /**
+   * Called when this gateway begins to lead. How long queues have been unused is unknown, so their idle time restarts.
+   */
   begin(): void {
     this.#watched.clear();
     for (const queue of this.#context.topology.queues()) this.queueChanged(queue.name, queue);

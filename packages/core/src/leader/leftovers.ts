@@ -1,6 +1,6 @@
 /**
- * Counts and reports the messages that end with a queue which no client deletes. A count is exact or unknown, and never prevents
- * the deletion.
+ * Counts and reports the messages that end with a queue which no client deletes. A count is exact or unknown, and never
+ * prevents the deletion.
  */
 import type { Queue } from "@amqp/topology";
 import { within } from "@amqp/util";
@@ -9,7 +9,10 @@ import { shownName } from "../ports/shown-name.ts";
 import { holdsAny } from "../storage/stream-search.ts";
 import type { LeaderContext } from "./context.ts";
 
-/** A closing connection or a declaration of the same name may wait for the count, so this is less than either of them waits. */
+/**
+ * A closing connection or a declaration of the same name may wait for the count, so this is less than either of them
+ * waits.
+ */
 const COUNT_TIMEOUT_MS = 1_000;
 
 /** A number of messages; null if it is unknown. */
@@ -23,7 +26,10 @@ export async function leftoversOf(
   return (await within(timeoutMs, counting).catch(() => null)) ?? null;
 }
 
-/** Counts a queue that can have no owner. Without a consumer in NATS, only its owner knew which messages were acknowledged. */
+/**
+ * Counts a queue that can have no owner. Without a consumer in NATS, only its owner knew which messages were
+ * acknowledged.
+ */
 export async function countUnowned(context: LeaderContext, queue: Queue): Promise<Leftovers> {
   const { jetstream, topology } = context;
   const count = async (level: Queue): Promise<Leftovers> => {
@@ -35,7 +41,10 @@ export async function countUnowned(context: LeaderContext, queue: Queue): Promis
   return counts.reduce((sum, each) => (sum === null || each === null ? null : sum + each));
 }
 
-/** Lists the messages of a queue that has ended. The application of an expired queue expected its dead letters, if it has any. */
+/**
+ * Lists the messages of a queue that has ended. The application of an expired queue expected its dead letters, if it
+ * has any.
+ */
 export function reportLeftovers(
   { discards, log }: LeaderContext,
   { name, level, policy }: Queue,

@@ -1,7 +1,7 @@
 /**
- * Which gateway owns which queue. The first gateway that asks gets a queue, and keeps it until its lease ends or it hands the queue
- * over. Like the subscriptions, this is kept in memory only: a new leader asks the gateways. So a claim needs no write to the
- * bucket, and a full disk does not keep a queue from being drained.
+ * Which gateway owns which queue. The first gateway that asks gets a queue, and keeps it until its lease ends or it
+ * hands the queue over. Like the subscriptions, this is kept in memory only: a new leader asks the gateways. So a claim
+ * needs no write to the bucket, and a full disk does not keep a queue from being drained.
  */
 import type { Ownership } from "../gateways/rpc.ts";
 

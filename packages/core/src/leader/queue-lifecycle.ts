@@ -17,7 +17,10 @@ import { MAX_PLACEMENTS, type MemoryConsumers } from "./memory-consumers.ts";
 import type { ConsumerRestorer } from "./repair/consumer-restorer.ts";
 import { createStream } from "./stream-queues.ts";
 
-/** The auto-delete exchanges of these bindings; not one that was declared again since, which may not have been bound yet. */
+/**
+ * The auto-delete exchanges of these bindings; not one that was declared again since, which may not have been bound
+ * yet.
+ */
 export function autoDeleteExchanges(topology: Topology, bindings: readonly Binding[]): string[] {
   const names = new Set<string>();
   for (const { exchange: name, intervals } of bindings) {
@@ -71,9 +74,9 @@ export class QueueLifecycle {
   }
 
   /**
-   * Creates the consumer first and then the record, since a client that sees the queue may publish to it. If the leader dies in
-   * between, the next one finds a consumer without a record. The other gateways are not awaited: they sync before they report a
-   * queue as missing. "conflict": another writer created the queue first.
+   * Creates the consumer first and then the record, since a client that sees the queue may publish to it. If the leader
+   * dies in between, the next one finds a consumer without a record. The other gateways are not awaited: they sync
+   * before they report a queue as missing. "conflict": another writer created the queue first.
    */
   async make(
     name: string,
@@ -98,7 +101,8 @@ export class QueueLifecycle {
     election.requireLease();
     const id = newQueueId();
     if (spec.type === "stream") {
-      // With the retention of its policies from the start: NATS reserves `max_bytes`, and may lack room for the argument's.
+      // With the retention of its policies from the start: NATS reserves `max_bytes`, and may lack room for the
+      // argument's.
       const effective = { ...record, ...effectiveOfQueue({ name, ...record }, topology.settings()) };
       this.unrecordedStreams.add(id);
       try {
@@ -123,7 +127,9 @@ export class QueueLifecycle {
     return made;
   }
 
-  /** Applies the policies to a new record, because a time to live that follows would miss the queue's first messages. */
+  /**
+   * Applies the policies to a new record, because a time to live that follows would miss the queue's first messages.
+   */
   #initialPolicy(name: string, record: QueueRecord): Pick<QueueRecord, "policy" | "applied"> {
     const { topology, profile } = this.#context;
     if (record.level !== undefined || !serves(profile, "live-policies")) return {};
@@ -137,8 +143,8 @@ export class QueueLifecycle {
   }
 
   /**
-   * Creates the consumer of a new queue, in memory or replicated. Resolves to the server of a consumer in memory, and to the
-   * stream's last sequence at its creation: the consumer cannot have passed anything above it.
+   * Creates the consumer of a new queue, in memory or replicated. Resolves to the server of a consumer in memory, and
+   * to the stream's last sequence at its creation: the consumer cannot have passed anything above it.
    */
   async #place(queue: NewQueue): Promise<Pick<QueueRecord, "from" | "server" | "epoch" | "reader"> | Refusal> {
     const { jetstream, election } = this.#context;
@@ -165,9 +171,9 @@ export class QueueLifecycle {
   }
 
   /**
-   * After a failure, the existing consumer of that name is deleted: it is an earlier queue's, or a consumer in memory that JetStream
-   * placed on a server that had just been killed. Three kinds are kept: a replicated consumer whose servers have yet to elect a
-   * leader, that of a queue which an earlier leader has just created, and a NATS client's.
+   * After a failure, the existing consumer of that name is deleted: it is an earlier queue's, or a consumer in memory
+   * that JetStream placed on a server that had just been killed. Three kinds are kept: a replicated consumer whose
+   * servers have yet to elect a leader, that of a queue which an earlier leader has just created, and a NATS client's.
    */
   async #createFirst(queue: NewQueue, startsAbove: number | undefined): Promise<CreatedConsumer | Refusal> {
     const { jetstream, election, topology } = this.#context;
@@ -191,7 +197,8 @@ export class QueueLifecycle {
         const present = await jetstream
           .consumerState(queue.name, /* isInMemory */ true)
           .catch(async (silence: unknown) => {
-            // A consumer in memory on a dead server never answers. Unless this name may have had one, it could be a NATS client's consumer.
+            // A consumer in memory on a dead server never answers. Unless this name may have had one, it could be a
+            // NATS client's consumer.
             if (!mayBeInMemory && !(await topology.wasDeleted(queue.name))) throw silence;
             return undefined;
           });
@@ -202,8 +209,9 @@ export class QueueLifecycle {
   }
 
   /**
-   * Marks the queue as `deleting`, and resolves to its record; undefined if it is gone, or the verdict no longer holds. The record of a
-   * queue without bindings and levels is removed at once: a new leader after a crash finds a consumer that no record names.
+   * Marks the queue as `deleting`, and resolves to its record; undefined if it is gone, or the verdict no longer holds.
+   * The record of a queue without bindings and levels is removed at once: a new leader after a crash finds a consumer
+   * that no record names.
    */
   beginDeletion(queue: Queue, verdict: Verdict): Promise<Queue | undefined> {
     const { topology } = this.#context;

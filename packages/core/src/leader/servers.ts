@@ -10,8 +10,8 @@ const MAX_PING_GAP_MS = 2_500;
 /** The wait for the reply of a server that has just created a consumer. */
 const REPLY_TIMEOUT_MS = 1_000;
 /**
- * A reply younger than this is still valid. If the server was restarted since, a consumer that it creates is rebuilt, which
- * does no harm.
+ * A reply younger than this is still valid. If the server was restarted since, a consumer that it creates is rebuilt,
+ * which does no harm.
  */
 const REPLY_MAX_AGE_MS = 1_500;
 const ANSWER_MEMORY_MS = 60_000;

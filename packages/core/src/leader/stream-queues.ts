@@ -1,6 +1,6 @@
 /**
- * The streams of stream queues. A stream is created before its queue's record and deleted before it, so a crash leaves either an
- * empty stream without a record, or a record that is `deleting`.
+ * The streams of stream queues. A stream is created before its queue's record and deleted before it, so a crash leaves
+ * either an empty stream without a record, or a record that is `deleting`.
  */
 
 import { natsNow } from "@amqp/jetstream/util";

@@ -4,8 +4,8 @@
  * It decides about exclusive consumers, if-unused and auto-delete. It is kept in memory only: a new leader asks the
  * gateways.
  *
- * A gateway takes a new id when its lease lapses, and its calls under both ids arrive in any order. So every id, stored or given, is
- * read as the gateway's present one.
+ * A gateway takes a new id when its lease lapses, and its calls under both ids arrive in any order. So every id, stored
+ * or given, is read as the gateway's present one.
  */
 interface Subscriber {
   readonly isExclusive: boolean;
@@ -22,7 +22,8 @@ export class SubscriptionRegistry {
   }
 
   /**
-   * Whether a consumer of this gateway is allowed beside those of other gateways that count. The gateway has checked its own.
+   * Whether a consumer of this gateway is allowed beside those of other gateways that count. The gateway has checked
+   * its own.
    */
   maySubscribe(
     queue: string,

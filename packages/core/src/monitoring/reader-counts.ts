@@ -1,4 +1,7 @@
-/** Counts the queues that have no consumer. Their owners know, and a queue that may have messages gets an owner for that. */
+/**
+ * Counts the queues that have no consumer. Their owners know, and a queue that may have messages gets an owner for
+ * that.
+ */
 import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
 import { emptyUpTo, toReaderState } from "../gateways/reader-states.ts";
@@ -28,7 +31,10 @@ export async function knownReaderStates(
   });
 }
 
-/** The state of any queue or priority level; undefined if it is deleted. Waits for an election, a rebuild or a count, or rejects. */
+/**
+ * The state of any queue or priority level; undefined if it is deleted. Waits for an election, a rebuild or a count, or
+ * rejects.
+ */
 export async function readLevelState(context: MonitoringContext, name: string): Promise<ConsumerState | undefined> {
   const { topology, localQueues, repair } = context;
   const queue = topology.queue(name);

@@ -1,8 +1,9 @@
 /**
- * Learns the sizes of a stream's messages, for the queues of all its virtual hosts and for the consumers of NATS applications.
+ * Learns the sizes of a stream's messages, for the queues of all its virtual hosts and for the consumers of NATS
+ * applications.
  *
- * It lists each header once, and only while somebody asks for sizes. Bindings decide whose a message is, so a queue needs no
- * JetStream consumer. The scan has a budget of time, and may fall behind a busy stream.
+ * It lists each header once, and only while somebody asks for sizes. Bindings decide whose a message is, so a queue
+ * needs no JetStream consumer. The scan has a budget of time, and may fall behind a busy stream.
  */
 
 import type { Topology } from "@amqp/topology";

@@ -164,7 +164,8 @@ export function parseUpdated(answer: string): ConsumerState | undefined {
 
 function toState(info: ConsumerInfo): ConsumerState {
   const { config, delivered, ack_floor: floor, num_ack_pending: ackPending } = info;
-  // The difference of consumer sequences includes redeliveries; that of stream sequences includes other queues' messages.
+  // The difference of consumer sequences includes redeliveries; that of stream sequences includes other queues'
+  // messages.
   const above = Math.min(delivered.consumer_seq - floor.consumer_seq, delivered.stream_seq - floor.stream_seq);
   return {
     queue: queueOf(info),

@@ -1,6 +1,7 @@
 /**
- * nats-server names a folder after each stream and consumer. On a file system that ignores case, as is usual on macOS and Windows, two
- * names that differ only in case would share a folder and overwrite each other's state (nats-server #3789).
+ * nats-server names a folder after each stream and consumer. On a file system that ignores case, as is usual on macOS
+ * and Windows, two names that differ only in case would share a folder and overwrite each other's state (nats-server
+ * #3789).
  */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Watches publishes as NATS carries them to the stream, with an ordinary subscription: no consumer is created, and no message
- * is kept for the watcher.
+ * Watches publishes as NATS carries them to the stream, with an ordinary subscription: no consumer is created, and no
+ * message is kept for the watcher.
  */
 
 import { ClientFrame } from "@amqp/jetstream/internal";

@@ -1,7 +1,7 @@
 /**
- * Computes the effective settings of a queue or an exchange from its arguments and the policies that match it. As in RabbitMQ,
- * one policy and one operator policy apply, those of the highest priority. Of two limits the lower counts; otherwise an
- * argument wins.
+ * Computes the effective settings of a queue or an exchange from its arguments and the policies that match it. As in
+ * RabbitMQ, one policy and one operator policy apply, those of the highest priority. Of two limits the lower counts;
+ * otherwise an argument wins.
  */
 import type { AppliedPolicies, Exchange, Policy, Queue, QueuePolicy, Settings } from "@amqp/topology";
 import { type QueueSettings, queueSettings, toQueuePolicy, toQueueSettings, toStoredSetting } from "@amqp/topology";
@@ -38,7 +38,9 @@ export function effectiveOfQueue(queue: DeclaredQueue, settings: Policies): Pick
   return { policy: merge(queue, declared, applied.definition), applied };
 }
 
-/** As in RabbitMQ, a policy with an age is for stream queues only, and one with a key of other queues is not for them. */
+/**
+ * As in RabbitMQ, a policy with an age is for stream queues only, and one with a key of other queues is not for them.
+ */
 function fits(definition: Definition, type: Queue["type"]): boolean {
   if (type !== "stream") return !("max-age" in definition);
   return Object.keys(definition).every((key) => STREAM_KEYS.includes(key) || isPlacementKey(key));
@@ -57,7 +59,10 @@ export function effectiveOfExchange(
   });
 }
 
-/** The arguments (`x-max-length`) and policy keys (`max-length`) that have no effect, because the other of the two applies. */
+/**
+ * The arguments (`x-max-length`) and policy keys (`max-length`) that have no effect, because the other of the two
+ * applies.
+ */
 export function overruledSettings(
   type: Queue["type"],
   args: Readonly<Record<string, unknown>>,
@@ -158,7 +163,10 @@ export function keepsDeadLetters(queue: Queue | undefined): boolean {
   return keeps === true && overflow === "reject-publish" && deadLetter !== undefined;
 }
 
-/** Why the queue gives a message up after this outcome; undefined if it does not. `failures` are those before the outcome. */
+/**
+ * Why the queue gives a message up after this outcome; undefined if it does not. `failures` are those before the
+ * outcome.
+ */
 export function deathBy(
   policy: QueuePolicy | undefined,
   outcome: Outcome | "unseen",

@@ -1,4 +1,7 @@
-/** Users' regular expressions: policies, permissions and searches. They run under a time limit, because one can backtrack for years. */
+/**
+ * Users' regular expressions: policies, permissions and searches. They run under a time limit, because one can
+ * backtrack for years.
+ */
 import process from "node:process";
 import { type Context, createContext, Script } from "node:vm";
 
@@ -37,8 +40,8 @@ export function allMatches(pattern: RegExp, names: readonly string[]): readonly 
 }
 
 /**
- * Runs a task without side effects, and returns undefined if it takes too long. Each time limit starts a thread, so the matches
- * within the task share its limit.
+ * Runs a task without side effects, and returns undefined if it takes too long. Each time limit starts a thread, so the
+ * matches within the task share its limit.
  */
 export function runInTime<T>(task: () => T): T | undefined {
   if (isTimed) return task();

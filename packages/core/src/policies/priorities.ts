@@ -1,6 +1,7 @@
 /**
- * Message priorities, under the RabbitMQ profile. A queue holds the messages of its default priority itself. Each other priority in use
- * has a level: a hidden queue, which the repair and the trim treat like any other, and its queue's owner reads.
+ * Message priorities, under the RabbitMQ profile. A queue holds the messages of its default priority itself. Each other
+ * priority in use has a level: a hidden queue, which the repair and the trim treat like any other, and its queue's
+ * owner reads.
  *
  * A level's name contains a tab, which no client can use in a queue name or a routing key.
  */
@@ -23,7 +24,9 @@ export function levelName({ id }: Queue, priority: number): string {
   return `priority-${priority}=09${id}`;
 }
 
-/** Whether this routing key would address a level through the default exchange, past its queue's limits and permissions. */
+/**
+ * Whether this routing key would address a level through the default exchange, past its queue's limits and permissions.
+ */
 export function isLevelKey(key: string): boolean {
   return /^priority-\d+\t/.test(key);
 }

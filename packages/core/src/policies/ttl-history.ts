@@ -1,6 +1,6 @@
 /**
- * Keeps a queue's former times to live. As in RabbitMQ, a message keeps the one under which it entered the queue. Several queues can
- * share a stored message, so each queue's record holds the sequences at which the value changed.
+ * Keeps a queue's former times to live. As in RabbitMQ, a message keeps the one under which it entered the queue.
+ * Several queues can share a stored message, so each queue's record holds the sequences at which the value changed.
  */
 import type { FormerTtl, QueuePolicy } from "@amqp/topology";
 

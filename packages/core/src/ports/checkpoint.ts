@@ -58,8 +58,9 @@ export function isAnySettled({ settled }: Pick<Checkpoint, "settled">, above: nu
 }
 
 /**
- * Whether a stored message is in a queue or priority level: a binding holds it, no purge has taken it, and it is not settled. Whoever
- * reads the stream beside the queue's owner asks here. `undecided`: its binding is being undone. A `no` needs a current topology.
+ * Whether a stored message is in a queue or priority level: a binding holds it, no purge has taken it, and it is not
+ * settled. Whoever reads the stream beside the queue's owner asks here. `undecided`: its binding is being undone. A
+ * `no` needs a current topology.
  */
 export function isInQueue(
   topology: Pick<Topology, "holds" | "isUndecided">,

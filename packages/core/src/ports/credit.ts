@@ -1,8 +1,8 @@
 /**
  * Credit: how many deliveries may still be sent. The only flow control of core/.
  *
- * A consumer's prefetch, a channel's shared prefetch, a full socket and AMQP 1.0's link credit are all credits. One credit
- * may limit several subscriptions.
+ * A consumer's prefetch, a channel's shared prefetch, a full socket and AMQP 1.0's link credit are all credits. One
+ * credit may limit several subscriptions.
  */
 import { Count } from "@amqp/util";
 
@@ -63,7 +63,10 @@ export class Credit {
     this.grant(count);
   }
 
-  /** No delivery is sent any more, whatever is granted later. A single active consumer passes to its standby once it has settled its deliveries. */
+  /**
+   * No delivery is sent any more, whatever is granted later. A single active consumer passes to its standby once it has
+   * settled its deliveries.
+   */
   end(): void {
     this.#left -= UNREACHABLE_CREDIT;
     this.#hasEnded = true;

@@ -1,6 +1,7 @@
 /**
- * The part of a window of publishes that dead letters may take. Clients pause when a window is full, and dead letters have no socket
- * that could pause. Without this limit they would keep the window full, and every client would wait behind all of them.
+ * The part of a window of publishes that dead letters may take. Clients pause when a window is full, and dead letters
+ * have no socket that could pause. Without this limit they would keep the window full, and every client would wait
+ * behind all of them.
  */
 import type { PublishSink } from "./jetstream.ts";
 import { SinkWrapper } from "./sink-wrapper.ts";

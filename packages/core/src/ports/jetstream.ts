@@ -1,5 +1,6 @@
 /**
- * The port to JetStream: publish to a stream, pull from its consumers, acknowledge; create, update and delete consumers.
+ * The port to JetStream: publish to a stream, pull from its consumers, acknowledge; create, update and delete
+ * consumers.
  *
  * These interfaces hold everything that core/ needs of JetStream, without the NATS client. nats/ implements them.
  */
@@ -71,7 +72,10 @@ export interface Routed {
   readonly formerFailures?: number | undefined;
   /** The routing keys of `BCC`. Clients do not see them, but the dead letter follows them. */
   readonly hiddenKeys?: readonly string[] | undefined;
-  /** The gateway's login stores it, because a client's has no right to a priority level or an outlet. This field is not stored. */
+  /**
+   * The gateway's login stores it, because a client's has no right to a priority level or an outlet. This field is not
+   * stored.
+   */
   readonly usesGatewayLogin?: boolean;
 }
 
@@ -105,7 +109,9 @@ export interface ConsumerSpec {
   readonly isDurable?: boolean | undefined;
   /** Starts at the first stored message instead of the stream's end: the consumer replaces a damaged one. */
   readonly deliversAll?: boolean | undefined;
-  /** Starts above this sequence instead of the stream's end, also when a returning server creates the consumer again. */
+  /**
+   * Starts above this sequence instead of the stream's end, also when a returning server creates the consumer again.
+   */
   readonly startsAbove?: number | undefined;
   /** Instead of the five minutes of HIP §2. */
   readonly ackWaitMs?: number | undefined;
@@ -211,7 +217,10 @@ export interface StreamPublisher {
    * JetStreamListener.writable}.
    */
   readonly hasCapacity: boolean;
-  /** Set while further publishes would delay other clients. A connection that has published should pause until it resolves. */
+  /**
+   * Set while further publishes would delay other clients. A connection that has published should pause until it
+   * resolves.
+   */
   readonly catchingUp?: Promise<void> | undefined;
   /** Set while dead letters fill their share of the window. Further ones should wait until it resolves. */
   readonly deadLetterRoom: Promise<void> | undefined;
@@ -230,9 +239,10 @@ export interface StreamPublisher {
     routed?: Routed,
   ): void;
   /**
-   * Publishes all of these messages contiguously, or none: at most {@link MAX_TRANSACTION_MESSAGES}. Resolves when their outcome is certain,
-   * or to `unknown` after the timeout. `late`: one of them was not the {@link Publication.first} on its subject.
-   * `too-many`: the server allows no batch of that many messages, and has stored none.
+   * Publishes all of these messages contiguously, or none: at most {@link MAX_TRANSACTION_MESSAGES}. Resolves when
+   * their outcome is certain, or to `unknown` after the timeout. `late`: one of them was not the
+   * {@link Publication.first} on its subject. `too-many`: the server allows no batch of that many messages, and has
+   * stored none.
    */
   publishAll(messages: readonly Publication[]): Promise<PublishOutcome | "late" | "too-many">;
 }
@@ -251,7 +261,9 @@ export interface QueuePulls {
 export type StreamCursor = Cursor<PulledMessage>;
 
 export interface StreamCursors {
-  /** Reads the messages that match the filters (an antichain) above sequence `above`. `isReplaced`: a `Reader` uses it. */
+  /**
+   * Reads the messages that match the filters (an antichain) above sequence `above`. `isReplaced`: a `Reader` uses it.
+   */
   openCursor(
     filters: readonly string[],
     above: number,
@@ -295,11 +307,14 @@ export interface QueueConsumers {
   deleteConsumer(queue: string, leaseCheck?: LeaseCheck, isOffline?: boolean): Promise<boolean>;
   /** `isInMemory`: it is not waited for as long as for an election, since its only server may be gone. */
   consumerState(queue: string, isInMemory?: boolean): Promise<ConsumerState | undefined>;
-  /** The consumers of all queues, known by their metadata; not those of native readers. The `offline` ones are not asked. */
+  /**
+   * The consumers of all queues, known by their metadata; not those of native readers. The `offline` ones are not
+   * asked.
+   */
   queueConsumers(offline?: readonly string[]): Promise<readonly ConsumerState[]>;
   /**
-   * The durable consumers of the whole stream that are no queues, with their whole names. `isQueue` saves the requests for known
-   * queues. The list may be two seconds old, unless `isFresh`.
+   * The durable consumers of the whole stream that are no queues, with their whole names. `isQueue` saves the requests
+   * for known queues. The list may be two seconds old, unless `isFresh`.
    */
   foreignConsumers?(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]>;
   /** The names by which a NATS application finds one of this virtual host's consumers. */
@@ -310,7 +325,10 @@ export interface QueueConsumers {
 export interface StreamReader {
   /** Whether the stream is on a cluster. */
   readonly isClustered: boolean;
-  /** How long a client's command waits while NATS is unavailable: `AMQP_NATS_TIMEOUT`, and at least as long as an election takes. */
+  /**
+   * How long a client's command waits while NATS is unavailable: `AMQP_NATS_TIMEOUT`, and at least as long as an
+   * election takes.
+   */
   readonly outageTimeoutMs: number;
   /** `age`: how old a cached answer may be, milliseconds; 0 by default. */
   streamState(age?: number): Promise<StreamState>;
@@ -320,8 +338,8 @@ export interface StreamReader {
   /** No message that this gateway has confirmed lies above this sequence. Undefined if that is not tracked. */
   readonly confirmedUpTo?: number | undefined;
   /**
-   * Messages of the stream above sequence `above`, or stored since that time, on these filters (an antichain), as its leader
-   * has it now.
+   * Messages of the stream above sequence `above`, or stored since that time, on these filters (an antichain), as its
+   * leader has it now.
    */
   count(filters: readonly string[], above: number | Date): Promise<number>;
   /** The first message above `above` on this filter, as the stream's leader has it now; undefined: none. */
@@ -334,7 +352,9 @@ export interface StreamReader {
    * The sequence of the first message above `above` on this filter, as the stream's leader has it now; undefined: none.
    */
   nextAbove(filter: string, above: number): Promise<number | undefined>;
-  /** Up to `count` messages above `above` that match one of the filters (an antichain), ascending. Its server may lag. */
+  /**
+   * Up to `count` messages above `above` that match one of the filters (an antichain), ascending. Its server may lag.
+   */
   list(filters: readonly string[], above: number, count: number): Promise<readonly StoredMessage[]>;
   /** The subjects of the stream's messages that match the filter. */
   subjectsOn(filter: string): Promise<readonly string[]>;
@@ -345,8 +365,8 @@ export type WatchedMessage = Pick<PulledMessage, "subject" | "properties" | "for
 
 export interface PublishWatch {
   /**
-   * Receives the messages published on these filters (an antichain) from now on, stored or not. Nothing is buffered: the
-   * watcher misses messages while it is too slow or disconnected. `failed`: NATS does not permit the subscription.
+   * Receives the messages published on these filters (an antichain) from now on, stored or not. Nothing is buffered:
+   * the watcher misses messages while it is too slow or disconnected. `failed`: NATS does not permit the subscription.
    */
   watch(filters: readonly string[], watcher: PublishWatcher): { close(): void };
 }
@@ -384,7 +404,10 @@ export interface DelayStream extends SideStream {
   /** Reads all its messages, due or not. */
   readonly waiting: SideReader;
   exists(): Promise<boolean>;
-  /** `dueAt` is in milliseconds since the epoch. `published`: the content, if it comes from a publisher and not from a queue. */
+  /**
+   * `dueAt` is in milliseconds since the epoch. `published`: the content, if it comes from a publisher and not from a
+   * queue.
+   */
   schedule(
     dueAt: number,
     payload: readonly Uint8Array[],
@@ -405,8 +428,9 @@ export interface DelayStream extends SideStream {
 }
 
 /**
- * The streams beside a virtual host's message stream: one for each stream queue, and one for delayed messages. The gateway's own login
- * uses them, after core has checked the client's permissions. `root` is the prefix of the virtual host's subjects. Implemented by nats/side/.
+ * The streams beside a virtual host's message stream: one for each stream queue, and one for delayed messages. The
+ * gateway's own login uses them, after core has checked the client's permissions. `root` is the prefix of the virtual
+ * host's subjects. Implemented by nats/side/.
  */
 export interface SideStreams {
   ofQueue(root: string, queue: Pick<Queue, "name" | "id" | "policy">): QueueStream;
@@ -432,7 +456,10 @@ export interface JetStream
   /** Whether all connections are up. */
   readonly isConnected: boolean;
   readonly sideStreams: SideStreams;
-  /** Stores a message of the broker's own, which may use the reserve of a full stream. `isSynced`: its answer waits for the disk. */
+  /**
+   * Stores a message of the broker's own, which may use the reserve of a full stream. `isSynced`: its answer waits for
+   * the disk.
+   */
   record(subject: string, payload: Uint8Array, isSynced: boolean): Promise<PublishOutcome>;
   /** Asks all servers of a cluster for their present run; `heard` is called for each that answers. */
   askServers(heard: (server: ServerRun) => void): void;
@@ -490,9 +517,14 @@ export interface Permissions {
   read(queue: string): Promise<string | undefined>;
   /** To publish to every subject of the filter. Nothing is published. */
   publish(filter: string): Promise<string | undefined>;
-  /** To direct a queue's or exchange's messages to an exchange. If absent, publishing to that exchange or declaring it suffices. */
+  /**
+   * To direct a queue's or exchange's messages to an exchange. If absent, publishing to that exchange or declaring it
+   * suffices.
+   */
   forward?(source: string, exchange: string): Promise<string | undefined>;
-  /** The same checks for listings. They do not try a subject that NATS reports as forbidden, so they log no violation. */
+  /**
+   * The same checks for listings. They do not try a subject that NATS reports as forbidden, so they log no violation.
+   */
   readonly quiet?: Pick<Permissions, "configure" | "read">;
   /** False: a direct reply is an ordinary publish to the default exchange, which NATS denies. */
   readonly mayReply?: boolean;
@@ -513,7 +545,9 @@ export function isTimeout(error: unknown): boolean {
   return error instanceof Error && (error as { timeout?: unknown }).timeout === true;
 }
 
-/** Begins the name of an outlet's consumer, after the prefix of its tenant. No queue's consumer has a `+` in its name. */
+/**
+ * Begins the name of an outlet's consumer, after the prefix of its tenant. No queue's consumer has a `+` in its name.
+ */
 export const OUTLET_CONSUMER_PREFIX = "outlet+";
 
 /** The escaped names in a consumer's name. On the shared stream, that of a tenant is `<tenant>@<queue>`. */

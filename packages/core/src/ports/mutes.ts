@@ -1,4 +1,6 @@
-/** Muted health warnings. They are stored as parameters of their virtual host, which earlier releases keep and ignore. */
+/**
+ * Muted health warnings. They are stored as parameters of their virtual host, which earlier releases keep and ignore.
+ */
 import { createHash } from "node:crypto";
 import type { Settings } from "@amqp/topology";
 import type { SettingsChange } from "./settings-change.ts";

@@ -1,4 +1,6 @@
-/** The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket. */
+/**
+ * The profile decides whether RabbitMQ features beyond HIP-1326 are served. It is the same on all gateways of a bucket.
+ */
 
 import { type Exchange, type NamespaceRecords, queueSettings, type Topology, toQueueSettings } from "@amqp/topology";
 import { checkKind, type ExchangeKind, type Fault, isRoutedKind, toName } from "@amqp/translator";
@@ -16,7 +18,10 @@ export function checkExchangeKind(kind: string, profile: Profile | undefined): E
   return isRoutedKind(kind) ? kind : checkKind(kind, "direct, fanout, topic, headers or x-consistent-hash");
 }
 
-/** The type of an exchange that holds messages back, and then routes them as the type in its argument `x-delayed-type` does. */
+/**
+ * The type of an exchange that holds messages back, and then routes them as the type in its argument `x-delayed-type`
+ * does.
+ */
 export const DELAYED_KIND = "x-delayed-message";
 
 /** The type by which a delayed exchange routes; undefined for any other exchange. `args` are canonical. */

@@ -1,6 +1,7 @@
 /**
- * Lets a publisher go on while other publishers keep the window full. It may send as much as one read from a socket brings, and more
- * when that is answered. So it makes progress in each round trip, and sends nothing while NATS stands still.
+ * Lets a publisher go on while other publishers keep the window full. It may send as much as one read from a socket
+ * brings, and more when that is answered. So it makes progress in each round trip, and sends nothing while NATS stands
+ * still.
  */
 const TURN_BYTES: number = 64 * 1024;
 /** So that a turn has a limited number of empty messages. */

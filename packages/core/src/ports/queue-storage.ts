@@ -1,6 +1,6 @@
 /**
- * Decodes a queue's kind of storage from its record. Only this file reads the stored fields, and only the topology leader writes them:
- * in `queue-lifecycle.ts`, `conversion.ts` and `consumer-restorer.ts`.
+ * Decodes a queue's kind of storage from its record. Only this file reads the stored fields, and only the topology
+ * leader writes them: in `queue-lifecycle.ts`, `conversion.ts` and `consumer-restorer.ts`.
  */
 import type { QueueRecord, ServerRun } from "@amqp/topology";
 import { endsWithBroker, type QueueKind } from "./specs.ts";
@@ -17,9 +17,15 @@ interface Stored<Kind extends string, Epoch extends string | undefined> {
 
 /** Where a queue's acknowledgements are kept. */
 export type QueueStorage =
-  /** In a consumer with files, and on a cluster a Raft group. A stream queue counts as this kind, because its stream costs the same. */
+  /**
+   * In a consumer with files, and on a cluster a Raft group. A stream queue counts as this kind, because its stream
+   * costs the same.
+   */
   | Stored<"replicated", undefined>
-  /** In a consumer that NATS may keep in memory, on one server. A queue without an epoch ends with its connection or the broker. */
+  /**
+   * In a consumer that NATS may keep in memory, on one server. A queue without an epoch ends with its connection or the
+   * broker.
+   */
   | Stored<"memory", string | undefined>
   /** In the queue's owner, which gets the messages from its gateway's reader. Only an exclusive queue has no epoch. */
   | Stored<"reader", string | undefined>;

@@ -1,7 +1,7 @@
 /**
- * Counts and limits the queues of a deployment that cost a Raft group in NATS: the durable queues without checkpoints of all virtual hosts, and Service
- * Bus queues and subscriptions. It reads only this gateway's caches, so gateways that create queues at the same moment can exceed the
- * limit by those.
+ * Counts and limits the queues of a deployment that cost a Raft group in NATS: the durable queues without checkpoints
+ * of all virtual hosts, and Service Bus queues and subscriptions. It reads only this gateway's caches, so gateways that
+ * create queues at the same moment can exceed the limit by those.
  */
 import type { Bucket, Entry } from "@amqp/topology";
 import { deriveBucket } from "../util/derive-bucket.ts";
@@ -43,7 +43,10 @@ export class ReplicatedQueues {
     if (isCounted) this.#reserved.delete(key);
   }
 
-  /** Runs `create` if there is room for those of `keys` that are new, and otherwise `refuse` with the name and value of the limit. */
+  /**
+   * Runs `create` if there is room for those of `keys` that are new, and otherwise `refuse` with the name and value of
+   * the limit.
+   */
   async admit<T>(keys: readonly string[], create: () => Promise<T>, refuse: (limit: string) => T): Promise<T> {
     const { count, limit = Number.POSITIVE_INFINITY } = this.usage;
     const added = keys.filter((key) => !this.#existing.has(key) && !this.#reserved.has(key));

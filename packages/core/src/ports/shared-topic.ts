@@ -1,4 +1,7 @@
-/** The topics on which the packages above this one share items between gateways. Their names and items cross releases as JSON. */
+/**
+ * The topics on which the packages above this one share items between gateways. Their names and items cross releases as
+ * JSON.
+ */
 import type { Gathered, Inspector } from "./reports.ts";
 
 type TopicName = "consumed-queues" | "entity-uses" | "health" | "hints" | "largest" | "shovel" | "user-usage";

@@ -66,7 +66,9 @@ export function checkQuorum({ name, type, durable, exclusive, autoDelete }: Queu
   return unfit === undefined ? undefined : refuse("quorum-property", { queue: name, argument: unfit });
 }
 
-/** Whether the queue ends with its connection or with the broker, so that its consumer needs no files and no gateways. */
+/**
+ * Whether the queue ends with its connection or with the broker, so that its consumer needs no files and no gateways.
+ */
 export function endsWithBroker({ durable, exclusive }: QueueKind): boolean {
   return !durable || Boolean(exclusive);
 }

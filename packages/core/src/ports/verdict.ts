@@ -5,7 +5,10 @@ declare const ISSUED: unique symbol;
 /** Permits one deletion. Only `gateways/verdicts.ts` issues verdicts. */
 export interface Verdict {
   readonly [ISSUED]: true;
-  /** Whether the deletion is still right. Check it just before the write, because a gateway may have returned or vanished since. */
+  /**
+   * Whether the deletion is still right. Check it just before the write, because a gateway may have returned or
+   * vanished since.
+   */
   holds(): boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * This gateway's claim to a queue: asks the leader who owns it, runs the owner while that is this gateway, and passes the frames of
- * other gateways to it. A claim ends with the gateway's lease.
+ * This gateway's claim to a queue: asks the leader who owns it, runs the owner while that is this gateway, and passes
+ * the frames of other gateways to it. A claim ends with the gateway's lease.
  */
 import { reportFailedAssertion } from "@amqp/jetstream/util";
 import type { Handover, Queue } from "@amqp/topology";
@@ -195,7 +195,10 @@ export class Claim {
     return peers.self;
   }
 
-  /** Ends a damaged owner. Its successor starts as after a crash: from the last sound checkpoint and the gateways' reports. */
+  /**
+   * Ends a damaged owner. Its successor starts as after a crash: from the last sound checkpoint and the gateways'
+   * reports.
+   */
   #replace(owner: Owner, err: Error): void {
     const { log, clock } = this.#context;
     reportFailedAssertion(log, { err, queue: shownName(this.#queue) });

@@ -31,8 +31,8 @@ export const SYSTEM_CLOCK: Clock = {
 export type Times = Pick<Clock, "now" | "elapsed">;
 
 /**
- * NATS's time minus the monotonic one. It changes when NATS's clock steps, so remember an instant by `elapsed`, and add the present
- * offset to compare it with a timestamp or to send it to another gateway.
+ * NATS's time minus the monotonic one. It changes when NATS's clock steps, so remember an instant by `elapsed`, and add
+ * the present offset to compare it with a timestamp or to send it to another gateway.
  */
 export function offsetMs(clock: Times): number {
   return clock.now() - clock.elapsed();

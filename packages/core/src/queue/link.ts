@@ -1,8 +1,8 @@
 /**
  * One end of a session between a gateway and a queue's owner in another process.
  *
- * The events of a tick are one batch: JSON, followed by the properties and bodies of its deliveries. A batch is cut into numbered
- * frames within `max_payload`. Core NATS may lose frames; a gap ends the session.
+ * The events of a tick are one batch: JSON, followed by the properties and bodies of its deliveries. A batch is cut
+ * into numbered frames within `max_payload`. Core NATS may lose frames; a gap ends the session.
  */
 import type { DeliverEvent, GatewayEvent, Message, OwnerEvent } from "./protocol.ts";
 

@@ -65,11 +65,13 @@ export interface Peers {
   own(claim: Ownership): Promise<Grant>;
   /** Passes an owned queue to another gateway. */
   handOver(claim: Ownership, to: string): Promise<void>;
-  /** Has a gateway join the queue's owner. Resolves to false if it has nothing to report; undefined without an answer. */
+  /**
+   * Has a gateway join the queue's owner. Resolves to false if it has nothing to report; undefined without an answer.
+   */
   summon(gateway: string, queue: string): Promise<boolean | undefined>;
   /**
-   * To be called before messages are requeued that no live gateway holds. A gateway whose lease lapsed may hold them, and learns
-   * from the bucket that it has lost them. False if a live gateway has not `reported` its deliveries.
+   * To be called before messages are requeued that no live gateway holds. A gateway whose lease lapsed may hold them,
+   * and learns from the bucket that it has lost them. False if a live gateway has not `reported` its deliveries.
    */
   disown(reported: (gateway: string) => boolean): Promise<boolean>;
   /** Stores these for the queues' next owners. */

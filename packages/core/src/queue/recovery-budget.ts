@@ -1,6 +1,6 @@
 /**
- * Limits the claims, takeovers and audits that a gateway runs at once. If thousands of queues recovered together, each would be slow enough
- * to start over, and their requests would cost the gateway its lease.
+ * Limits the claims, takeovers and audits that a gateway runs at once. If thousands of queues recovered together, each
+ * would be slow enough to start over, and their requests would cost the gateway its lease.
  */
 import { Limiter } from "@amqp/util";
 import { type Clock, within } from "./clock.ts";
@@ -55,7 +55,10 @@ export class RecoveryBudget {
     return this.#rebuilds.run(call);
   }
 
-  /** Runs a claim to a queue. After a lapse of the lease every queue makes one, and their new owners must not arise in one turn. */
+  /**
+   * Runs a claim to a queue. After a lapse of the lease every queue makes one, and their new owners must not arise in
+   * one turn.
+   */
   runClaim<T>(claim: () => Promise<T>): Promise<T> {
     return this.#inTurn(this.#claims, claim);
   }

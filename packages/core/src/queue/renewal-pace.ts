@@ -1,9 +1,9 @@
 /**
  * Tells idle consumers how soon to renew their pulls while messages with many distinct keys pour into the stream.
  *
- * A consumer passes the messages of other queues only when a pull or a message of its own wakes it. If it is then more than a block
- * of the store behind, nats-server visits every subject that begins as its wildcard filters do, and holds the stream's lock
- * meanwhile. A consumer that is woken once in each block reads only the new messages.
+ * A consumer passes the messages of other queues only when a pull or a message of its own wakes it. If it is then more
+ * than a block of the store behind, nats-server visits every subject that begins as its wildcard filters do, and holds
+ * the stream's lock meanwhile. A consumer that is woken once in each block reads only the new messages.
  */
 import type { StreamReader } from "../ports/jetstream.ts";
 import { visitedPrefixes } from "../storage/header-scan.ts";

@@ -1,6 +1,6 @@
 /**
- * Limits the steps that a gateway's queues take in one turn of the event loop. One message can wake tens of thousands of queues,
- * and the gateway has to renew its lease and serve its connections meanwhile.
+ * Limits the steps that a gateway's queues take in one turn of the event loop. One message can wake tens of thousands
+ * of queues, and the gateway has to renew its lease and serve its connections meanwhile.
  */
 import { Fifo } from "@amqp/util";
 import type { Clock } from "./clock.ts";

@@ -1,4 +1,7 @@
-/** Decides whether a cursor without a filter should read bodies: only while that saves the queues more than the unused bodies cost. */
+/**
+ * Decides whether a cursor without a filter should read bodies: only while that saves the queues more than the unused
+ * bodies cost.
+ */
 
 /** A body of this size costs no more than the extra work with which NATS leaves it out. */
 export const SMALL_BODY_BYTES = 1_024;
@@ -17,7 +20,10 @@ export class BodyBalance {
     this.#add((bodyBytes - SMALL_BODY_BYTES) * count);
   }
 
-  /** Records a message that a queue is about to take. A second read encodes its body as text, which doubles the cost of a large one. */
+  /**
+   * Records a message that a queue is about to take. A second read encodes its body as text, which doubles the cost of
+   * a large one.
+   */
   used(bodyBytes: number = 0): void {
     this.#add(-Math.max(SECOND_READ_BYTES, bodyBytes));
   }

@@ -1,8 +1,8 @@
 /**
  * The unsettled messages of one queue or priority level that its owner has not taken yet, as a list of sequences.
  *
- * The list is complete up to the feed's position, provided that the gateway still has its lease: a binding begins only above the
- * messages that were stored before all gateways with a lease knew of it (`leader/bindings/bindings.ts`).
+ * The list is complete up to the feed's position, provided that the gateway still has its lease: a binding begins only
+ * above the messages that were stored before all gateways with a lease knew of it (`leader/bindings/bindings.ts`).
  */
 import type { Topology } from "@amqp/topology";
 import { matches } from "@amqp/translator";
@@ -27,7 +27,10 @@ export interface FeedOwner {
   checkpoint(): Checkpoint;
   /** The list has grown. The owner must not change the feed during this call. */
   grew(): void;
-  /** Returns the position for the trim and for reports, or undefined during a takeover. `end` is the stream's last sequence. */
+  /**
+   * Returns the position for the trim and for reports, or undefined during a takeover. `end` is the stream's last
+   * sequence.
+   */
   report(end: number): ReaderPosition | undefined;
 }
 

@@ -1,9 +1,9 @@
 /**
  * One cursor, and the feeds that share it. It reads while any of them wants more, so the slow ones delay nobody.
  *
- * The cursor has no filter, unless most messages are for other gateways. A filter is dropped as soon as it could hide a message from a
- * feed. A filtered cursor does not show the stream's end, so the lane gets there by a search, or drops its filters if reading is cheaper.
- * While the lane mostly lists large messages, it reads only their headers.
+ * The cursor has no filter, unless most messages are for other gateways. A filter is dropped as soon as it could hide a
+ * message from a feed. A filtered cursor does not show the stream's end, so the lane gets there by a search, or drops
+ * its filters if reading is cheaper. While the lane mostly lists large messages, it reads only their headers.
  */
 
 import type { Log } from "../logger.ts";
@@ -14,13 +14,22 @@ import { RecentMessages, toPulled } from "./recent.ts";
 
 /** How far a lane reads ahead. A larger window saves round trips and takes more memory. */
 const WINDOW_BYTES: number = 4 * 1024 * 1024;
-/** A lane keeps at least this many of its windows in memory. A queue that is further behind has to read the bodies again. */
+/**
+ * A lane keeps at least this many of its windows in memory. A queue that is further behind has to read the bodies
+ * again.
+ */
 const KEPT_WINDOWS = 4;
-/** Reading this many bytes costs as much as one more message. A lower value avoids other queues' large messages sooner. */
+/**
+ * Reading this many bytes costs as much as one more message. A lower value avoids other queues' large messages sooner.
+ */
 const BYTES_PER_MESSAGE = 4_096;
-/** The lane considers filters after this many unneeded messages. A lower value saves traffic, and replaces more cursors. */
+/**
+ * The lane considers filters after this many unneeded messages. A lower value saves traffic, and replaces more cursors.
+ */
 const FILTER_COST_MESSAGES = 2_000;
-/** If the feeds need a larger share of the messages, filters save too little traffic to be worth the matching in NATS. */
+/**
+ * If the feeds need a larger share of the messages, filters save too little traffic to be worth the matching in NATS.
+ */
 const MAX_FILTERED_SHARE = 0.6;
 /** Dropped filters stay off this long. The pause costs traffic, but each change of the filters costs a new cursor. */
 const FILTER_PAUSE_TICKS = 3;
@@ -30,7 +39,10 @@ export function workOf(messages: number, bytes: number): number {
   return messages + bytes / BYTES_PER_MESSAGE;
 }
 
-/** Resolves to a sequence up to which no message after `above` matches the filters. `above` itself if a search does not pay. */
+/**
+ * Resolves to a sequence up to which no message after `above` matches the filters. `above` itself if a search does not
+ * pay.
+ */
 export type GapSearch = (filters: readonly string[], above: number) => Promise<number>;
 
 export class Lane<Member> {
@@ -57,7 +69,10 @@ export class Lane<Member> {
   #skipping: Promise<void> | undefined;
   #positionAtTick: number | undefined;
 
-  /** `sort` offers a message to the feeds, and records its use in {@link bodies}. It returns whether a feed has listed it. */
+  /**
+   * `sort` offers a message to the feeds, and records its use in {@link bodies}. It returns whether a feed has listed
+   * it.
+   */
   constructor(jetstream: JetStream, above: number, sort: (message: PulledMessage) => boolean, log: Log) {
     this.position = above;
     this.reviewedAt = above;
@@ -113,7 +128,10 @@ export class Lane<Member> {
     return this.lag === 0 && this.#filters === undefined && this.reader.isListening;
   }
 
-  /** Whether the lane has filters, and no message has moved it since it last skipped. Waiting for its cursor is then futile. */
+  /**
+   * Whether the lane has filters, and no message has moved it since it last skipped. Waiting for its cursor is then
+   * futile.
+   */
   get isQuiet(): boolean {
     return this.#filters !== undefined && this.position > (this.#latest?.sequence ?? 0);
   }

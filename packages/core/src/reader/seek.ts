@@ -1,4 +1,7 @@
-/** Lets NATS search for the messages of a feed that is far behind, so that the gateway need not read other queues' backlogs. */
+/**
+ * Lets NATS search for the messages of a feed that is far behind, so that the gateway need not read other queues'
+ * backlogs.
+ */
 import { FilterIndex } from "@amqp/translator";
 import type { JetStream, StreamState } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
@@ -7,7 +10,10 @@ import type { Feed } from "./feed.ts";
 
 /** A search costs a request for each filter, so a queue with more filters uses a lane. */
 const MAX_SEARCHED_FILTERS = 16;
-/** The messages that a first search lists, and a further one. A longer list saves requests, and delays its first delivery. */
+/**
+ * The messages that a first search lists, and a further one. A longer list saves requests, and delays its first
+ * delivery.
+ */
 const FIRST_LIST_MESSAGES = 64;
 const LIST_MESSAGES = 2_000;
 
@@ -53,7 +59,10 @@ export async function occupiedAmong(jetstream: JetStream, filters: readonly stri
   return [...occupied];
 }
 
-/** Returns the sequence before the filter's next message after `above`: infinity if there is none, and `above` if in doubt. */
+/**
+ * Returns the sequence before the filter's next message after `above`: infinity if there is none, and `above` if in
+ * doubt.
+ */
 export async function emptyUpTo(jetstream: JetStream, filter: string, above: number): Promise<number> {
   const next = await jetstream.nextAbove(filter, above);
   if (next !== undefined) return next - 1;

@@ -21,7 +21,10 @@ import { headsWanted, messagesWanted, recordsWanted } from "./spared.ts";
 import { removeSuperseded } from "./superseded.ts";
 import type { RetentionView } from "./view.ts";
 
-/** The growth, or the share of the size limit, that makes a compaction urgent. Higher values save purges and use more disk. */
+/**
+ * The growth, or the share of the size limit, that makes a compaction urgent. Higher values save purges and use more
+ * disk.
+ */
 const MIN_GROWTH_MESSAGES = 10_000;
 const MIN_GROWTH_BYTES = 32 * 1024 * 1024;
 const NEARLY_FULL_RATIO = 0.5;
@@ -36,9 +39,14 @@ const PLAUSIBLE_DURATION_MS = 50;
 const MIN_PAUSE_MS = 1_000;
 const QUIET_PAUSE_MS = 10_000;
 const MAX_QUIET_PAUSE_MS = 60_000;
-/** With more subjects, whole exchanges are examined instead. That saves the listing, and finds fewer removable messages. */
+/**
+ * With more subjects, whole exchanges are examined instead. That saves the listing, and finds fewer removable messages.
+ */
 const MAX_LISTED_SUBJECTS = 100_000;
-/** The subjects that a run examines, largest first, and the purges that it sends. Higher limits remove more, in longer runs. */
+/**
+ * The subjects that a run examines, largest first, and the purges that it sends. Higher limits remove more, in longer
+ * runs.
+ */
 const MAX_EXAMINED_SUBJECTS = 10_000;
 const MAX_PURGES = 100;
 /** Minimum share of the stream for deleting messages one by one, since finding them reads the whole stream. */
@@ -218,7 +226,10 @@ export class Compaction {
     });
   }
 
-  /** Whether the purges leave many unneeded messages, which are spread over many subjects or follow one that must not be purged. */
+  /**
+   * Whether the purges leave many unneeded messages, which are spread over many subjects or follow one that must not be
+   * purged.
+   */
   #areScattered(plan: readonly Removable[], read: StreamState): boolean {
     const { messages, subjects, firstSequence, lastSequence, canPurge } = read;
     const areMany = (some: readonly Removable[]): boolean =>

@@ -44,7 +44,10 @@ export class ConsumerStates {
     this.#filters = filters;
   }
 
-  /** Reads the consumers' states. `stream`: its state before this call. A consumer that does not answer has `isLeaderless`. */
+  /**
+   * Reads the consumers' states. `stream`: its state before this call. A consumer that does not answer has
+   * `isLeaderless`.
+   */
   async read(stream: StreamState): Promise<readonly ConsumerState[]> {
     const states = (await this.#readNeeded(stream)) ?? (await this.#stream.allConsumers());
     const idle = states.filter(({ isLeaderless, ackPending }) => isLeaderless !== true && ackPending === 0);
@@ -52,7 +55,10 @@ export class ConsumerStates {
     return states;
   }
 
-  /** Reads the consumers that may have messages, and takes the others from the cache. Undefined if reading all is cheaper. */
+  /**
+   * Reads the consumers that may have messages, and takes the others from the cache. Undefined if reading all is
+   * cheaper.
+   */
   async #readNeeded({ subjects }: StreamState): Promise<readonly ConsumerState[] | undefined> {
     if (this.#idle.size < SELECTIVE_READ_MIN_CONSUMERS || subjects > this.#idle.size * MAX_SUBJECTS_PER_CONSUMER)
       return undefined;

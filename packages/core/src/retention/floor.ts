@@ -28,8 +28,9 @@ export interface Floor {
 }
 
 /**
- * Finds the sequence up to which no consumer needs a message. A consumer's own numbers may lag behind the stream, so the
- * stream is searched for the first message of each filter, from the position of the consumer that is furthest behind.
+ * Finds the sequence up to which no consumer needs a message. A consumer's own numbers may lag behind the stream, so
+ * the stream is searched for the first message of each filter, from the position of the consumer that is furthest
+ * behind.
  */
 export async function findFloor(
   context: RetentionContext,

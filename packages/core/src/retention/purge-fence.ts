@@ -1,13 +1,15 @@
 /**
- * Keeps a consumer's filters from growing while a purge of the compaction may be on its way to NATS. With a new filter, the consumer
- * could deliver a message that the purge then removes, after which nats-server loses its earlier unacknowledged messages.
+ * Keeps a consumer's filters from growing while a purge of the compaction may be on its way to NATS. With a new filter,
+ * the consumer could deliver a message that the purge then removes, after which nats-server loses its earlier
+ * unacknowledged messages.
  *
- * The two sides may run on different gateways, so each writes to the bucket before it looks for the other's write. A leader sets
- * `extendedAt` in the queue's record, and then looks for the fence. The compaction writes the fence, checks the records, and adds its
- * purges to the fence. Anybody may lift the fence after repeating those purges: the originals then remove nothing, however late.
+ * The two sides may run on different gateways, so each writes to the bucket before it looks for the other's write. A
+ * leader sets `extendedAt` in the queue's record, and then looks for the fence. The compaction writes the fence, checks
+ * the records, and adds its purges to the fence. Anybody may lift the fence after repeating those purges: the originals
+ * then remove nothing, however late.
  *
- * The rebuild of a consumer in memory writes no record. The old consumer is gone before it looks for the fence, so the compaction reads
- * such consumers again behind the fence.
+ * The rebuild of a consumer in memory writes no record. The old consumer is gone before it looks for the fence, so the
+ * compaction reads such consumers again behind the fence.
  */
 
 import { type Bucket, PURGE_KEY, type Topology } from "@amqp/topology";
@@ -15,7 +17,10 @@ import { atMostUntil } from "@amqp/util";
 import { JetStreamUnavailable, type TrimmedStream } from "../ports/jetstream.ts";
 import type { Purge } from "./purge-guard.ts";
 
-/** How long a bind waits for the compaction before it repeats the purges itself. A longer wait saves purges and delays the bind. */
+/**
+ * How long a bind waits for the compaction before it repeats the purges itself. A longer wait saves purges and delays
+ * the bind.
+ */
 const GRACE_MS = 1_000;
 /** A fence around more consumers applies to all. That keeps its record small, but makes every bind wait. */
 const MAX_NAMED_CONSUMERS = 1_000;
@@ -47,8 +52,8 @@ export class PurgeFence {
   }
 
   /**
-   * Runs `purge` behind a fence, and resolves to its result, or to false if there can be no fence now. `mayBeExtended` is asked once the
-   * cache has every earlier `extendedAt`. If `purge` rejects, the fence stays.
+   * Runs `purge` behind a fence, and resolves to its result, or to false if there can be no fence now. `mayBeExtended`
+   * is asked once the cache has every earlier `extendedAt`. If `purge` rejects, the fence stays.
    */
   async around(
     { consumers, purges, newest }: FencedPurges,
@@ -73,7 +78,9 @@ export class PurgeFence {
     return isDone;
   }
 
-  /** Resolves when the queue's consumer may get more messages. `revision` is that of the write that set `extendedAt`. */
+  /**
+   * Resolves when the queue's consumer may get more messages. `revision` is that of the write that set `extendedAt`.
+   */
   async passed(queue: string, revision: number): Promise<void> {
     await this.#topology.applied(revision);
     const isOpen = (): boolean => {

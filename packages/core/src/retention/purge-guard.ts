@@ -1,6 +1,7 @@
 /**
- * Checks a purge against the messages that are still wanted, with its filter read as NATS will read it. The planners build their filters
- * from stored subjects, which any NATS client can choose. The guard shares no code with them, so a wrong plan deletes nothing.
+ * Checks a purge against the messages that are still wanted, with its filter read as NATS will read it. The planners
+ * build their filters from stored subjects, which any NATS client can choose. The guard shares no code with them, so a
+ * wrong plan deletes nothing.
  */
 import { purgedBy, reportRefusedPurge } from "@amqp/jetstream/util";
 import { intersects } from "@amqp/translator";

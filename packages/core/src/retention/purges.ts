@@ -1,32 +1,42 @@
 /**
- * How to remove the head of the stream at the least cost: one purge of everything, or one for each of some subjects. Pure.
+ * How to remove the head of the stream at the least cost: one purge of everything, or one for each of some subjects.
+ * Pure.
  *
- * A purge of everything makes every consumer write its state to a file, so with thousands of idle queues it costs more than
- * all the messages that it removes. A purge with a filter spares the consumers whose filters it does not meet, but reads the
- * messages to find those that match.
+ * A purge of everything makes every consumer write its state to a file, so with thousands of idle queues it costs more
+ * than all the messages that it removes. A purge with a filter spares the consumers whose filters it does not meet, but
+ * reads the messages to find those that match.
  */
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { ConsumerState, StreamState } from "../ports/jetstream.ts";
 import { byNextWord, type FilterOnPath } from "./removable.ts";
 
-/** Server time that a purge takes for each consumer whose filters it overlaps (docs/contributors/design/performance.md). */
+/**
+ * Server time that a purge takes for each consumer whose filters it overlaps (docs/contributors/design/performance.md).
+ */
 export const CONSUMER_COST_US = 150;
 /** A filtered purge also has a fixed cost, and a cost for each message and byte that it reads. */
 const FILTERED_PURGE_COST_US = 200;
 const MESSAGE_COST_US = 0.4;
 const BYTE_COST_US = 0.0006;
 
-/** After any purge, each consumer with a backlog counts it again, while the stream is locked. A single deletion causes no count. */
+/**
+ * After any purge, each consumer with a backlog counts it again, while the stream is locked. A single deletion causes
+ * no count.
+ */
 const RECOUNT_COST_US = 1_500;
 const DELETION_COST_US = 40;
 /** With fewer backlogs, the recount blocks publishes too briefly to be worth single deletions. */
 const MIN_RECOUNTED_CONSUMERS = 100;
 
-/** The recount's cost for each visited subject. A wildcard filter visits every subject with its prefix, matching or not. */
+/**
+ * The recount's cost for each visited subject. A wildcard filter visits every subject with its prefix, matching or not.
+ */
 const VISIT_COST_US = 0.7;
 /** Fewer visits block publishes too briefly to be worth single deletions. */
 export const MIN_STALLING_VISITS = 300_000;
-/** Trades server time for latency: single deletions block no queue, so they may take this multiple of the visits' time. */
+/**
+ * Trades server time for latency: single deletions block no queue, so they may take this multiple of the visits' time.
+ */
 const STALL_FACTOR = 20;
 
 /** Whether deleting the messages one by one is better than one purge, whose recount would visit `visits` subjects. */
@@ -58,8 +68,8 @@ interface Plan {
 }
 
 /**
- * The filters of the purges that remove every message on these subjects at the least cost; {@link EVERYTHING} alone if that
- * is one purge of everything.
+ * The filters of the purges that remove every message on these subjects at the least cost; {@link EVERYTHING} alone if
+ * that is one purge of everything.
  *
  * @param consumers the filters of all consumers
  * @param reading see {@link readingCost}

@@ -42,8 +42,9 @@ export function wantedBy(state: ConsumerState, topology: QueueBindings, queue: Q
 }
 
 /**
- * The filters on which the queue's consumer may still deliver messages outside `wanted`. Those must be deleted one by one. If a
- * purge removes an unacknowledged message, nats-server lets the next ack move the ack floor past all earlier ones, which are lost.
+ * The filters on which the queue's consumer may still deliver messages outside `wanted`. Those must be deleted one by
+ * one. If a purge removes an unacknowledged message, nats-server lets the next ack move the ack floor past all earlier
+ * ones, which are lost.
  */
 export function outsideOf(state: ConsumerState, wanted: readonly WantedInterval[], queue: Queue): WantedInterval[] {
   const start = Math.max(settledTo(state), queue.from);

@@ -15,7 +15,10 @@ import type { RetentionView } from "./view.ts";
 
 /** The trim waits for a run, so a longer one delays it. Shorter runs need a new view more often. */
 const MAX_RUN_MS = 2_000;
-/** Another run follows if this one cleared many subjects with few messages each. Otherwise purges are cheaper than the scan. */
+/**
+ * Another run follows if this one cleared many subjects with few messages each. Otherwise purges are cheaper than the
+ * scan.
+ */
 const ACTIVE_MIN_SUBJECTS = 100;
 const ACTIVE_MAX_MESSAGES_PER_SUBJECT = 10;
 /** If one queue needs this share of the stream, a scan can free little, and runs at its minimum pace. */
@@ -27,8 +30,8 @@ export class ScatteredMessages {
   /** The last sequence scanned. The scan restarts when it reaches the stream's end. */
   #readTo = 0;
   /**
-   * How many needed messages the scan may still pass. Each published message adds one, so the cost follows the traffic, and
-   * the stream at most doubles while the scan crosses a backlog.
+   * How many needed messages the scan may still pass. Each published message adds one, so the cost follows the traffic,
+   * and the stream at most doubles while the scan crosses a backlog.
    */
   #allowance = 0;
   /** The length of the next list, which grows while the scan crosses a backlog. */

@@ -1,8 +1,9 @@
 /**
- * Removes the messages that a queue has settled above one that a client holds, for example because it forgot to acknowledge it.
+ * Removes the messages that a queue has settled above one that a client holds, for example because it forgot to
+ * acknowledge it.
  *
- * The trim ends at the held message, and a purge of its subject would remove it. So the others are removed one by one. That
- * costs JetStream as much as their acknowledgements did, and is done only if they are many.
+ * The trim ends at the held message, and a purge of its subject would remove it. So the others are removed one by one.
+ * That costs JetStream as much as their acknowledgements did, and is done only if they are many.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
@@ -12,12 +13,17 @@ import type { RetentionContext } from "./context.ts";
 import type { WantedInterval } from "./removable.ts";
 import type { RetentionView } from "./view.ts";
 
-/** Removal starts when a queue has settled this much above a held message. Higher values save deletions and use more disk. */
+/**
+ * Removal starts when a queue has settled this much above a held message. Higher values save deletions and use more
+ * disk.
+ */
 const MIN_SETTLED_MESSAGES = 1_000;
 const MIN_SETTLED_BYTES = 16 * 1024 * 1024;
 /** The same threshold as a share of the stream's size limit. */
 const MIN_SETTLED_RATIO = 0.05;
-/** Above this share of the size limit, free space matters more than the load on NATS, and removal runs at full speed. */
+/**
+ * Above this share of the size limit, free space matters more than the load on NATS, and removal runs at full speed.
+ */
 const NEARLY_FULL_RATIO = 0.5;
 /** More queues in a run share one view, but the compaction waits until the run ends. */
 const MAX_QUEUES_PER_RUN = 10;
@@ -178,8 +184,8 @@ function isNearlyFull({ bytes, maxBytes }: StreamState): boolean {
 }
 
 /**
- * Whether any consumer may need a message. `held` has the exact sequences of some queues. `wanted` decides for the other
- * queues, and for all undelivered messages.
+ * Whether any consumer may need a message. `held` has the exact sequences of some queues. `wanted` decides for the
+ * other queues, and for all undelivered messages.
  */
 export function neededBy(
   states: readonly ConsumerState[],

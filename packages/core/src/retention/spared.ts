@@ -30,8 +30,9 @@ export async function messagesWanted(
 }
 
 /**
- * Keeps purges off the filters of the consumers that have unacknowledged messages at the stream's head. After a kill of the server,
- * one of those may be deleted, and any purge on the filters then moves the ack floor as `outsideOf` describes.
+ * Keeps purges off the filters of the consumers that have unacknowledged messages at the stream's head. After a kill of
+ * the server, one of those may be deleted, and any purge on the filters then moves the ack floor as `outsideOf`
+ * describes.
  */
 export function headsWanted(
   states: readonly ConsumerState[],
@@ -44,7 +45,9 @@ export function headsWanted(
     .flatMap(({ filters }) => filters.map((filter) => ({ filter, first: floor + 1, by: wantedBy.get(filter) })));
 }
 
-/** Finds the transaction records that each queue needs: those above its ack floor, which name its acknowledged messages. */
+/**
+ * Finds the transaction records that each queue needs: those above its ack floor, which name its acknowledged messages.
+ */
 export async function recordsWanted(
   root: string,
   view: RetentionView,

@@ -1,6 +1,6 @@
 /**
- * Removes the checkpoints that later ones have superseded, and those of deleted queues, above a message that holds the trim.
- * They are deleted singly, because a purge or a rollup makes every consumer with a backlog count it again.
+ * Removes the checkpoints that later ones have superseded, and those of deleted queues, above a message that holds the
+ * trim. They are deleted singly, because a purge or a rollup makes every consumer with a backlog count it again.
  */
 
 import { forEachConcurrently } from "@amqp/util";

@@ -8,7 +8,9 @@ import { UsualDuration } from "@amqp/util";
 import type { StreamState } from "../ports/jetstream.ts";
 import { Crowding } from "./crowding.ts";
 
-/** The growth that justifies another trim under traffic. Higher values block publishes less often, and use more disk. */
+/**
+ * The growth that justifies another trim under traffic. Higher values block publishes less often, and use more disk.
+ */
 const MIN_GROWTH_MESSAGES = 1_000;
 const MIN_GROWTH_BYTES = 16 * 1024 * 1024;
 /** Above this share of the size limit, free space matters more than latency, and trims do not wait. */
@@ -19,11 +21,17 @@ const NEARLY_FULL_RATIO = 0.5;
  */
 const TRIM_PAUSE_FACTOR = 200;
 const READ_PAUSE_FACTOR = 50;
-/** A single read or trim counts for at most this long. A slower one has probably waited for NATS, and would cause a long pause. */
+/**
+ * A single read or trim counts for at most this long. A slower one has probably waited for NATS, and would cause a long
+ * pause.
+ */
 const PLAUSIBLE_DURATION_MS = 250;
 /** The shortest pause between two trims under traffic. It keeps even fast trims rare, at the cost of disk space. */
 const MIN_TRIM_PAUSE_MS = 5_000;
-/** The longest pause between two reads of an idle or nearly full stream. A shorter one frees space sooner, and loads NATS more. */
+/**
+ * The longest pause between two reads of an idle or nearly full stream. A shorter one frees space sooner, and loads
+ * NATS more.
+ */
 const MAX_QUIET_READ_PAUSE_MS = 4_000;
 /**
  * The stream is idle after no publish for this multiple of the last trim's duration, or for the maximum. A shorter wait
@@ -54,7 +62,9 @@ export class TrimPace {
   readonly #reads: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
   readonly #trims: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
 
-  /** Records the stream's state at `now`, in milliseconds. The stream is quiet if it has not grown since the last call. */
+  /**
+   * Records the stream's state at `now`, in milliseconds. The stream is quiet if it has not grown since the last call.
+   */
   look(stream: StreamState, now: number): void {
     const { bytes, lastSequence, maxBytes, subjects } = stream;
     this.#afterLastTrim ??= stream;

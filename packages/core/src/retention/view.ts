@@ -36,7 +36,10 @@ const AT_START = { pending: 0, ackPending: 0, ackFloor: 0, delivered: 0, deliver
 export class RetentionView {
   /** The stream before anything else was read. No message above its last sequence is deleted. */
   readonly stream: StreamState;
-  /** Every durable consumer. A queue that has lost its consumer is listed at its checkpoint, or as one that has settled nothing. */
+  /**
+   * Every durable consumer. A queue that has lost its consumer is listed at its checkpoint, or as one that has settled
+   * nothing.
+   */
   readonly consumers: readonly ConsumerState[];
   /** The names of the consumers that the leader has to repair: lost ones, and those that a conversion left behind. */
   readonly missing: readonly string[];
@@ -143,7 +146,9 @@ export class RetentionView {
     return recorded && (await context.readerStates.of(recorded.namespace, recorded.queue));
   }
 
-  /** The {@link consumers} that exist in NATS, which a purge can slow down or disturb. The reader's queues are left out. */
+  /**
+   * The {@link consumers} that exist in NATS, which a purge can slow down or disturb. The reader's queues are left out.
+   */
   get inNats(): readonly ConsumerState[] {
     return this.consumers.filter(({ isReader }) => isReader !== true);
   }
@@ -203,7 +208,9 @@ export class RetentionView {
     return message !== undefined && !mayHideOthers(message, epoch);
   }
 
-  /** Returns the sequence up to which the consumer has settled everything, even if it is rebuilt from its checkpoint. */
+  /**
+   * Returns the sequence up to which the consumer has settled everything, even if it is rebuilt from its checkpoint.
+   */
   async safelySettledTo(state: ConsumerState): Promise<number> {
     const recorded = findQueue(this.#context.topology, state.queue, state.queueId);
     if (recorded === undefined || !storesCheckpoints(recorded.queue)) return settledTo(state);
@@ -240,7 +247,10 @@ export class RetentionView {
     return !namespace.filters(queue.name).every((filter) => read.has(filter));
   }
 
-  /** Estimates from a sample how many subjects the consumers' filters visit after a purge that leaves the messages above that sequence. */
+  /**
+   * Estimates from a sample how many subjects the consumers' filters visit after a purge that leaves the messages above
+   * that sequence.
+   */
   async visitsAfterPurge(above: number): Promise<number> {
     const prefixes = HeaderScan.reads(this.stream) ? visitedPrefixes(this.inNats) : [];
     if (prefixes.length === 0) return 0;

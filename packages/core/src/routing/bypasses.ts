@@ -1,4 +1,7 @@
-/** Counts the messages that an exchange routes without storing them on its own subject, where NATS consumers would read them. */
+/**
+ * Counts the messages that an exchange routes without storing them on its own subject, where NATS consumers would read
+ * them.
+ */
 import { toName } from "@amqp/translator";
 import type { Bypass } from "../ports/outlets.ts";
 import { type Plan, storingExchange } from "./plan.ts";

@@ -1,4 +1,6 @@
-/** A delayed message as its stream stores it: four bytes of length, its address as JSON, its properties, and its body. */
+/**
+ * A delayed message as its stream stores it: four bytes of length, its address as JSON, its properties, and its body.
+ */
 import type { Routed } from "../ports/jetstream.ts";
 import type { MessageContent, MessageFormat } from "../ports/message.ts";
 

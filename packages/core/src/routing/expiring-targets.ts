@@ -1,6 +1,6 @@
 /**
- * Tells the leader which queues get messages with a time to live of their own. Publishes bypass a queue's owner, so nobody would
- * notice such a message in a queue without consumers. See `leader/expiring-queues.ts`.
+ * Tells the leader which queues get messages with a time to live of their own. Publishes bypass a queue's owner, so
+ * nobody would notice such a message in a queue without consumers. See `leader/expiring-queues.ts`.
  */
 
 import { TaskStatus } from "@amqp/jetstream/util";

@@ -13,7 +13,10 @@ export class Levels {
   readonly #topology: Topology;
   readonly #declare: LeaderOperations["declareLevel"];
   readonly #log: Log;
-  /** Queue → priority → the queue that stores it. A level in the cache is not enough: other gateways may not know it yet. */
+  /**
+   * Queue → priority → the queue that stores it. A level in the cache is not enough: other gateways may not know it
+   * yet.
+   */
   readonly #known: Map<string, { readonly id: number; readonly targets: Map<number, string | Wait> }> = new Map();
 
   constructor(topology: Topology, declare: LeaderOperations["declareLevel"], log: Log) {

@@ -78,8 +78,8 @@ function toHeadersTest(args: string): (fields: RoutingFields) => boolean {
 }
 
 /**
- * Weighted rendezvous hashing: each destination draws a score from its name and the value, and the lowest wins. Adding or removing a
- * destination moves only that destination's values, and the order of the bindings does not matter.
+ * Weighted rendezvous hashing: each destination draws a score from its name and the value, and the lowest wins. Adding
+ * or removing a destination moves only that destination's values, and the order of the bindings does not matter.
  */
 function toConsistentHash(args: string, bindings: readonly RoutedPlace[]): Matcher {
   const table = readArguments(args);

@@ -1,11 +1,12 @@
 /**
  * Adds the copies for outlets to the plan of a message.
  *
- * Each exchange with an outlet that routes the message gets one copy on `<root>.$out.<exchange>.<key>`, unless the message is stored
- * on that exchange's own subject. An outlet's consumer reads both, and so gets each message once. No queue reads the copies.
+ * Each exchange with an outlet that routes the message gets one copy on `<root>.$out.<exchange>.<key>`, unless the
+ * message is stored on that exchange's own subject. An outlet's consumer reads both, and so gets each message once. No
+ * queue reads the copies.
  *
- * A client's NATS login has no right to those subjects, so the gateway's login stores such a message, after a check of the rights
- * that the client would need without outlets.
+ * A client's NATS login has no right to those subjects, so the gateway's login stores such a message, after a check of
+ * the rights that the client would need without outlets.
  */
 import type { Settings, Topology } from "@amqp/topology";
 import { toName, toSubject, toWord } from "@amqp/translator";
@@ -85,8 +86,9 @@ export class OutletCopies {
   }
 
   /**
-   * Decides whether the gateway's login stores a client's message. NATS orders only the messages of one connection, so a publisher
-   * changes the login only when its earlier messages are answered. It then stays with the gateway's, to avoid further waits.
+   * Decides whether the gateway's login stores a client's message. NATS orders only the messages of one connection, so
+   * a publisher changes the login only when its earlier messages are answered. It then stays with the gateway's, to
+   * avoid further waits.
    */
   usesGatewayLogin(plan: Plan, sink: PublishSink): boolean | Wait {
     if (this.#rights === undefined) return false;
@@ -102,8 +104,8 @@ export class OutletCopies {
   }
 
   /**
-   * One write for an outlet or a priority level makes the gateway's login store the whole transaction, so NATS checks none of the
-   * client's rights.
+   * One write for an outlet or a priority level makes the gateway's login store the whole transaction, so NATS checks
+   * none of the client's rights.
    */
   permitsTransaction(plans: readonly Plan[], listRecords: () => readonly Publication[]): boolean | Wait {
     if (this.#rights === undefined) return true;
@@ -116,7 +118,9 @@ export class OutletCopies {
     return this.#permitsAll([...unchecked, ...clientRecords.map(({ subject }) => subject)]);
   }
 
-  /** Whether the client may publish to these subjects. The right to a priority level was checked as that to its queue. */
+  /**
+   * Whether the client may publish to these subjects. The right to a priority level was checked as that to its queue.
+   */
   #permitsAll(subjects: readonly string[]): boolean | Wait {
     for (const subject of subjects) {
       const isPermitted = this.#graph.isLevel(subject) || (this.#rights?.permits(subject) ?? true);

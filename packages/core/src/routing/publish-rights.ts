@@ -1,4 +1,7 @@
-/** NATS checks only the subjects on which a message is stored. This checks the others, such as the exchange of a copied message. */
+/**
+ * NATS checks only the subjects on which a message is stored. This checks the others, such as the exchange of a copied
+ * message.
+ */
 import { Cache } from "@amqp/util";
 import type { Permissions } from "../ports/jetstream.ts";
 import type { Wait } from "./waiting-publishes.ts";

@@ -12,8 +12,9 @@ export class RoutedCopies {
   #earlier: Promise<void> = Promise.resolve();
 
   /**
-   * Returns the sink for the copies of one message, each of which is published with its index as the tag. `sink` receives `tag` and
-   * the worst of their outcomes; before that, `stored` receives the index of each copy that was stored.
+   * Returns the sink for the copies of one message, each of which is published with its index as the tag. `sink`
+   * receives `tag` and the worst of their outcomes; before that, `stored` receives the index of each copy that was
+   * stored.
    */
   track(sink: PublishSink, tag: number, copies: number, stored?: (copy: number) => void): PublishSink {
     this.#current.unanswered++;

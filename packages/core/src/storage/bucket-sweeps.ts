@@ -11,8 +11,8 @@ const CHECK_INTERVAL_MS = 60_000;
 const MAX_START_DELAY_MS = 2_000;
 
 /**
- * Sweeps at once if no other gateway runs, or if a sweep is due: the deletions of an earlier release are final only after the
- * first one.
+ * Sweeps at once if no other gateway runs, or if a sweep is due: the deletions of an earlier release are final only
+ * after the first one.
  */
 export async function startSweeps(bucket: Bucket, isAlone: boolean, log: Log, lifetime: Lifetime): Promise<void> {
   const status = new TaskStatus({ name: "sweep", failure: "the markers of deleted records were not removed", log });

@@ -1,9 +1,10 @@
 /**
- * Stores a checkpoint as a message on `<root>.$pos.<queue>`, behind the messages that it describes. A stream that loses its tail
- * therefore loses the checkpoint first. It must be stored nowhere else: when the stream refuses it, the settlements go into the queue's record,
- * which the leader corrects after a rollback.
+ * Stores a checkpoint as a message on `<root>.$pos.<queue>`, behind the messages that it describes. A stream that loses
+ * its tail therefore loses the checkpoint first. It must be stored nowhere else: when the stream refuses it, the
+ * settlements go into the queue's record, which the leader corrects after a rollback.
  *
- * The message is signed with the epoch in the queue's record, because NATS users who may publish to every exchange can write to its subject.
+ * The message is signed with the epoch in the queue's record, because NATS users who may publish to every exchange can
+ * write to its subject.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { isLiteralSubject } from "@amqp/jetstream/util";

@@ -1,6 +1,6 @@
 /**
- * Waits for a consumer that has not seen the latest messages of its stream. A single server's consumer is milliseconds behind. On a
- * cluster, what only the last leader knew to be confirmed is applied after the next election.
+ * Waits for a consumer that has not seen the latest messages of its stream. A single server's consumer is milliseconds
+ * behind. On a cluster, what only the last leader knew to be confirmed is applied after the next election.
  */
 
 import { sleep } from "@amqp/util";
@@ -51,7 +51,10 @@ export class ConsumerLag {
     return true;
   }
 
-  /** As {@link isBehind}, for a caller that would otherwise report an empty queue: rejects if the consumer never catches up. */
+  /**
+   * As {@link isBehind}, for a caller that would otherwise report an empty queue: rejects if the consumer never catches
+   * up.
+   */
   async isBehindOrFail(queue: string, holdsAny: (until: number | undefined) => Promise<boolean>): Promise<boolean> {
     const isBehind = await this.isBehind(holdsAny);
     if (this.#hasTimedOut)

@@ -26,8 +26,9 @@ export function parkedFilter(root: string): string {
 export class ConsumerMissing extends JetStreamUnavailable {}
 
 /**
- * Whether a consumer in memory on a cluster is offline, or not on the server in its queue's record. One that NATS has moved counts as lost:
- * nobody watches its new server, and before 2.15 nats-server moves it without its unacknowledged messages.
+ * Whether a consumer in memory on a cluster is offline, or not on the server in its queue's record. One that NATS has
+ * moved counts as lost: nobody watches its new server, and before 2.15 nats-server moves it without its unacknowledged
+ * messages.
  */
 export function isLostFromMemory(queue: Queue, { server, isLeaderless }: ConsumerState): boolean {
   const recorded = storageOf(queue).server;
@@ -37,8 +38,8 @@ export function isLostFromMemory(queue: Queue, { server, isLeaderless }: Consume
 
 /**
  * Reads the state of a queue's consumer.
- * Undefined if there is none, or if it is a consumer in memory that is lost. NATS does not answer for one whose server is gone, so a caller
- * that holds the queue's mutex, and thereby delays the rebuild, has to pass `servers`.
+ * Undefined if there is none, or if it is a consumer in memory that is lost. NATS does not answer for one whose server
+ * is gone, so a caller that holds the queue's mutex, and thereby delays the rebuild, has to pass `servers`.
  */
 export async function findConsumer(
   context: ConsumerContext,

@@ -1,8 +1,8 @@
 /**
  * Fits the handovers of all queues into the one value that they share in the bucket.
  *
- * Earlier releases read only `deaths`, so that list keeps all its room. The deaths beyond it are compressed into `packedDeaths`, which
- * gets half as much room again.
+ * Earlier releases read only `deaths`, so that list keeps all its room. The deaths beyond it are compressed into
+ * `packedDeaths`, which gets half as much room again.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Handover } from "@amqp/topology";

@@ -1,9 +1,10 @@
 /**
  * Finds the next message on a filter for routine work: the trim, the compaction and the check for stalls.
  *
- * To search for a wildcard, nats-server may visit every subject while it holds the stream's lock. So a stream with many subjects is
- * read once instead, without bodies, for all filters together. No message appears in a part that has been read, so the scan continues
- * where it stopped. With few subjects a search is cheap, and reading every header would not be.
+ * To search for a wildcard, nats-server may visit every subject while it holds the stream's lock. So a stream with many
+ * subjects is read once instead, without bodies, for all filters together. No message appears in a part that has been
+ * read, so the scan continues where it stopped. With few subjects a search is cheap, and reading every header would not
+ * be.
  */
 
 import { FilterIndex } from "@amqp/translator";
@@ -63,8 +64,9 @@ export class HeaderScan {
   }
 
   /**
-   * The first sequence on the filter above `above`, whose message may have been deleted. One beyond `end`, or beyond the end of `state`, may
-   * go unnoticed. Questions that wait together share the scan. `end` may fall meanwhile, when the caller needs to know less.
+   * The first sequence on the filter above `above`, whose message may have been deleted. One beyond `end`, or beyond
+   * the end of `state`, may go unnoticed. Questions that wait together share the scan. `end` may fall meanwhile, when
+   * the caller needs to know less.
    */
   async next(state: StreamState, filter: string, above: number, end: () => number): Promise<number | undefined> {
     const limit = (): number => Math.min(end(), state.lastSequence);
@@ -159,7 +161,8 @@ export class HeaderScan {
 
   /**
    * Lists the headers of the next messages.
-   * Empty only if the stream has no message in that range. Any server may list, so the leader confirms the end and the widest gap.
+   * Empty only if the stream has no message in that range. Any server may list, so the leader confirms the end and the
+   * widest gap.
    */
   async read(above: number, end: number, count: number = BATCH_MESSAGES): Promise<readonly StoredMessage[]> {
     const stream = this.#stream;

@@ -1,4 +1,7 @@
-/** Feeds the virtual hosts on the shared stream from the watch of the whole bucket, so that they need no consumers of their own. */
+/**
+ * Feeds the virtual hosts on the shared stream from the watch of the whole bucket, so that they need no consumers of
+ * their own.
+ */
 import { type Bucket, type BucketListener, BucketSilent, type Entry, type Watch } from "@amqp/topology";
 import { deriveBucket } from "../util/derive-bucket.ts";
 

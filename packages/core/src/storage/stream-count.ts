@@ -1,8 +1,9 @@
 /**
  * Counts the messages in segments of the stream, with temporary consumers.
  *
- * NATS counts only up to the stream's end, so the count of a closed segment is the difference of two counts, which a publish between
- * them falsifies. A list is exact, but expensive: with several filters, nats-server may visit all subjects of a block for each message.
+ * NATS counts only up to the stream's end, so the count of a closed segment is the difference of two counts, which a
+ * publish between them falsifies. A list is exact, but expensive: with several filters, nats-server may visit all
+ * subjects of a block for each message.
  */
 import { matches } from "@amqp/translator";
 import type { JetStream, StoredMessage } from "../ports/jetstream.ts";
@@ -16,8 +17,8 @@ const LIST_BUDGET_MESSAGES = 2_000;
 const QUICK_LIST_BUDGET_MESSAGES = 200;
 
 /**
- * The segments have no gaps, and the last one has no end. Beyond the budget for lists, the count may be too high by the messages that
- * are published meanwhile. With `isQuick`, that budget is small enough for every get.
+ * The segments have no gaps, and the last one has no end. Beyond the budget for lists, the count may be too high by the
+ * messages that are published meanwhile. With `isQuick`, that budget is small enough for every get.
  */
 export async function countByConsumers(
   jetstream: JetStream,
@@ -32,7 +33,9 @@ export async function countByConsumers(
   return Math.max(0, count);
 }
 
-/** Joins the segments around each repaired message. Looking that message up is cheaper than four temporary consumers. */
+/**
+ * Joins the segments around each repaired message. Looking that message up is cheaper than four temporary consumers.
+ */
 function bridgeHoles(segments: readonly Segment[]): { readonly joined: Segment[]; readonly holes: Segment[] } {
   const joined: Segment[] = [];
   const holes: Segment[] = [];

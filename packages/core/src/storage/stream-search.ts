@@ -2,8 +2,8 @@
  * Searching the stream itself for messages of a queue: its bindings as intervals, and whether any of them contains a
  * message.
  *
- * A consumer's numbers, and a fetch that finds nothing, may be a little behind a PubAck (measured on a busy machine: 1 in 30
- * states, 1 in 300 fetches): get, purge and count check them here.
+ * A consumer's numbers, and a fetch that finds nothing, may be a little behind a PubAck (measured on a busy machine: 1
+ * in 30 states, 1 in 300 fetches): get, purge and count check them here.
  */
 
 import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
@@ -46,7 +46,10 @@ export function intervalsOf(topology: QueueBindings, queue: Queue): FilterInterv
   return withoutPurged(intervals, queue);
 }
 
-/** The intervals of the queue that its consumer would skip with these filters, each reduced to the filters that it lacks. */
+/**
+ * The intervals of the queue that its consumer would skip with these filters, each reduced to the filters that it
+ * lacks.
+ */
 export function uncovered(intervals: readonly FilterInterval[], filters: readonly string[]): FilterInterval[] {
   const present = new Set(filters);
   const isLacking = (wanted: string): boolean => !present.has(wanted) && !filters.some((own) => isSubset(wanted, own));
@@ -55,7 +58,9 @@ export function uncovered(intervals: readonly FilterInterval[], filters: readonl
     .map((each) => ({ ...each, filters: each.filters.filter(isLacking) }));
 }
 
-/** Whether the queue has so many bindings that its consumer gets whole exchanges, and no search can follow each binding. */
+/**
+ * Whether the queue has so many bindings that its consumer gets whole exchanges, and no search can follow each binding.
+ */
 export function isWidened(topology: QueueBindings, { name }: Queue): boolean {
   return topology.bindingsOf(name).length > MAX_FILTERED_BINDINGS;
 }
@@ -78,7 +83,9 @@ const SCAN_BATCH_MESSAGES = 2_000;
 const SCAN_MIN_BATCH_MESSAGES = 16;
 const SCAN_RETRY_DELAY_MS = 20;
 
-/** Counts the messages of a widened queue by listing those on its consumer's filters. Stops once it has found `enough`. */
+/**
+ * Counts the messages of a widened queue by listing those on its consumer's filters. Stops once it has found `enough`.
+ */
 export async function countByScan(
   { jetstream, topology }: Searched,
   queue: Queue,
@@ -99,8 +106,8 @@ export async function countByScan(
 }
 
 /**
- * Lists the messages on these filters above `start`, up to `until`, in ascending batches. NATS cannot end a list at a sequence, so
- * the first batch is limited to the `expected` number of messages.
+ * Lists the messages on these filters above `start`, up to `until`, in ascending batches. NATS cannot end a list at a
+ * sequence, so the first batch is limited to the `expected` number of messages.
  */
 export async function* scan(
   stream: StreamReader,

@@ -1,8 +1,8 @@
 /**
  * A tenant is a virtual host other than `/`. This file gives it its own part of the stream and of the bucket.
  *
- * It prefixes subjects, consumer names and keys. This is the whole tenant boundary: `@` occurs in no word of an exchange or
- * a queue (HIP §2), so neither the clients of `/` nor other tenants can name what is inside.
+ * It prefixes subjects, consumer names and keys. This is the whole tenant boundary: `@` occurs in no word of an
+ * exchange or a queue (HIP §2), so neither the clients of `/` nor other tenants can name what is inside.
  */
 
 import type { LeaseCheck, ServerRun } from "@amqp/topology";
@@ -58,7 +58,10 @@ export function toTenantScope(name: unknown, profile: Profile = "hip"): TenantSc
   return { org, root: `${ROOT}.@${org}`, consumerPrefix: `${org}@`, keyPrefix: `o.${org}.` };
 }
 
-/** The first token of the subjects of a tenant with its own stream: nothing can be cut out of the shared stream's subjects. */
+/**
+ * The first token of the subjects of a tenant with its own stream: nothing can be cut out of the shared stream's
+ * subjects.
+ */
 export const OWN_STREAM_ROOT = "amqp-v";
 
 /** A tenant that has a stream of its own, where consumer names need no prefix. */

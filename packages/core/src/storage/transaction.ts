@@ -1,14 +1,15 @@
 /**
  * Transactions: messages that are published and deliveries that end, all together or not at all.
  *
- * The stream stores the messages as one batch (`StreamPublisher.publishAll`), with a record for each acknowledged message: an
- * empty message on `<root>.$txn.<queue>.<sequence>`, which is in no queue. The acknowledgements follow. If they are lost with
- * the gateway or a server, the queue's takeover finds the records and repeats them. If the message still went to another
- * client, that client's transaction fails, because a subject takes only one record. The trim keeps a record for as long as its
- * queue may need it.
+ * The stream stores the messages as one batch (`StreamPublisher.publishAll`), with a record for each acknowledged
+ * message: an empty message on `<root>.$txn.<queue>.<sequence>`, which is in no queue. The acknowledgements follow. If
+ * they are lost with the gateway or a server, the queue's takeover finds the records and repeats them. If the message
+ * still went to another client, that client's transaction fails, because a subject takes only one record. The trim
+ * keeps a record for as long as its queue may need it.
  *
- * The commit of an earlier holder may still be on its way to NATS. So a transaction that acknowledges a redelivered message first
- * stores a marker on `<root>.$txn.<queue>.keep.<id>`, and the trim keeps the records behind a recent marker.
+ * The commit of an earlier holder may still be on its way to NATS. So a transaction that acknowledges a redelivered
+ * message first stores a marker on `<root>.$txn.<queue>.keep.<id>`, and the trim keeps the records behind a recent
+ * marker.
  */
 import { randomUUID } from "node:crypto";
 import { isLiteralSubject } from "@amqp/jetstream/util";
@@ -106,7 +107,10 @@ export async function readCommitted(
   return new Set(sequences.filter(Number.isSafeInteger));
 }
 
-/** As {@link readCommitted}. The takeovers of one turn share a request, until one finds that their virtual host has transactions. */
+/**
+ * As {@link readCommitted}. The takeovers of one turn share a request, until one finds that their virtual host has
+ * transactions.
+ */
 export class CommittedReads {
   readonly #jetstream: LoginJetStream;
   readonly #next: Map<string, Promise<boolean>> = new Map();
@@ -135,7 +139,10 @@ export class CommittedReads {
   }
 }
 
-/** The records of a queue, by the name of its consumer, which begins with the tenant's where there is one: `acme@orders`. */
+/**
+ * The records of a queue, by the name of its consumer, which begins with the tenant's where there is one:
+ * `acme@orders`.
+ */
 export function recordFilter(root: string, consumer: string): string {
   const { queue, tenant } = splitConsumerName(consumer);
   return `${root}${tenant === undefined ? "" : `.@${tenant}`}.${RECORD_TOKEN}.${queue}.>`;

@@ -1,6 +1,6 @@
 /**
- * Delayed retry: a delivery is stored as a delayed message for its queue alone, and then acknowledged. A delayed nak would not do,
- * since every takeover of the queue requeues what no client holds.
+ * Delayed retry: a delivery is stored as a delayed message for its queue alone, and then acknowledged. A delayed nak
+ * would not do, since every takeover of the queue requeues what no client holds.
  */
 
 import { natsNow } from "@amqp/jetstream/util";
@@ -13,7 +13,10 @@ import type { Routing } from "../routing/routing.ts";
 
 const STORE_RETRY_MS = 1_000;
 
-/** Resolves when the delivery is settled. While the copy cannot be stored, the delivery is held, at most until it is due. */
+/**
+ * Resolves when the delivery is settled. While the copy cannot be stored, the delivery is held, at most until it is
+ * due.
+ */
 export async function retryLater(
   topology: Topology,
   routing: Routing,

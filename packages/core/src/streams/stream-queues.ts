@@ -1,6 +1,6 @@
 /**
- * Stream queues on this gateway. Each consumer reads the queue's stream by itself, from its own offset: the offset of a message is
- * its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
+ * Stream queues on this gateway. Each consumer reads the queue's stream by itself, from its own offset: the offset of a
+ * message is its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
  */
 
 import type { Queue, Topology } from "@amqp/topology";

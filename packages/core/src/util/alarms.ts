@@ -6,7 +6,10 @@ import type { Log } from "../logger.ts";
 /** A fault that lasts at this moment. */
 export interface Alarm {
   readonly kind: "queue-stalled" | "due-message-late" | "stream-unavailable" | "clock-differs" | "nats-link-broken";
-  /** The affected object: `vhost` with `queue` or `exchange`, a Service Bus `entity`, a `stream`, a NATS `server`, or the `clock` of this machine or of a `server`. */
+  /**
+   * The affected object: `vhost` with `queue` or `exchange`, a Service Bus `entity`, a `stream`, a NATS `server`, or
+   * the `clock` of this machine or of a `server`.
+   */
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -35,7 +38,10 @@ const TEXTS: Readonly<Record<Alarm["kind"], readonly [begins: string, ends: stri
 
 const watches: Set<AlarmWatch> = new Set();
 
-/** Returns a function that lists the alarms of the watches that begin from now on. Earlier ones belong to another broker in this process. */
+/**
+ * Returns a function that lists the alarms of the watches that begin from now on. Earlier ones belong to another broker
+ * in this process.
+ */
 export function followAlarms(): () => readonly Alarm[] {
   const earlier = new WeakSet(watches);
   return () => [...new Map([...watches].flatMap((watch) => (earlier.has(watch) ? [] : [...watch.raised]))).values()];

@@ -6,7 +6,10 @@ const MAX_DIFFERENCE_MS = 5_000;
 const JUMP_MS = 1_000;
 const CHECK_INTERVAL_MS = 1_000;
 
-/** Raises an alarm while the wall clock differs from NATS's, or the NATS servers disagree. `ask` makes a request whose answer has a timestamp. */
+/**
+ * Raises an alarm while the wall clock differs from NATS's, or the NATS servers disagree. `ask` makes a request whose
+ * answer has a timestamp.
+ */
 export function watchClock(log: Log, ask: () => Promise<unknown>): AlarmWatch {
   const difference = (): number => Date.now() - natsNow();
   let known = 0;

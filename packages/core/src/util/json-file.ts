@@ -10,7 +10,10 @@ export interface JsonFile {
   readonly value: unknown;
   /** One line for each key that is repeated with another value. The last value applies. */
   readonly duplicates: readonly string[];
-  /** `line 4: ` for an object or array of the file, or for one of its keys. Empty for other values and in a one-line file. */
+  /**
+   * `line 4: ` for an object or array of the file, or for one of its keys. Empty for other values and in a one-line
+   * file.
+   */
   at(container: unknown, key?: string): string;
   /** The digits of an integer at that key, if a JavaScript number rounds it. */
   digits(container: unknown, key: string): string | undefined;

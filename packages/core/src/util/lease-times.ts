@@ -1,4 +1,7 @@
-/** The duration of a gateway's lease, and the times that depend on it. `test/rules/lease-times.test.ts` checks their relations. */
+/**
+ * The duration of a gateway's lease, and the times that depend on it. `test/rules/lease-times.test.ts` checks their
+ * relations.
+ */
 
 /** How long a lease lasts without a renewal, and so how long after a crash other gateways may take over. */
 export const LEASE_TTL_MS = 3_000;
@@ -26,9 +29,15 @@ export const FAILOVER_TIMEOUT_MS: number = EXTENDED_LEASE_TTL_MS + 5 * RENEWAL_I
 /** How long a starting gateway waits for the other leases to be renewed or to expire. */
 export const FIRST_START_TIMEOUT_MS: number = LONGEST_LEASE_TTL_MS + EXPIRY_DELAY_MS + 1.5 * RENEWAL_INTERVAL_MS;
 
-/** The silence after which a gateway is dead. Leaves five of the guaranteed 15 seconds for the proof, and the deletion of its queues. */
+/**
+ * The silence after which a gateway is dead. Leaves five of the guaranteed 15 seconds for the proof, and the deletion
+ * of its queues.
+ */
 export const DEAD_AFTER_MS = 10_000;
-/** A large heap extends the lease up to this. A longer lease would delay the guaranteed deletion of a dead gateway's queues. */
+/**
+ * A large heap extends the lease up to this. A longer lease would delay the guaranteed deletion of a dead gateway's
+ * queues.
+ */
 export const MAX_HEAP_LEASE_TTL_MS: number = DEAD_AFTER_MS;
 /** How long after a gateway's end the last deliveries to its clients are uncertain. */
 export const UNCERTAIN_DELIVERIES_MS: number = LONGEST_LEASE_TTL_MS;

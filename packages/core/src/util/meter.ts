@@ -1,4 +1,7 @@
-/** Counts messages, and computes their rate where they pass. One timer serves all meters, and visits only those with traffic. */
+/**
+ * Counts messages, and computes their rate where they pass. One timer serves all meters, and visits only those with
+ * traffic.
+ */
 
 const WINDOW_MS = 5_000;
 

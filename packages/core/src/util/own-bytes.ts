@@ -1,6 +1,6 @@
 /**
- * Makes a message that stays in memory keep only its own bytes. It arrives as a view of a socket's chunk, of an owner's batch or of
- * Node's buffer pool, and keeps all of that alive.
+ * Makes a message that stays in memory keep only its own bytes. It arrives as a view of a socket's chunk, of an owner's
+ * batch or of Node's buffer pool, and keeps all of that alive.
  *
  * Most messages leave before a copy would pay, so their holders call this once a second.
  */

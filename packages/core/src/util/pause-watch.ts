@@ -1,4 +1,7 @@
-/** Notices when this process stood still, so that the lapsed leases and timeouts that follow are not taken for a fault of JetStream. */
+/**
+ * Notices when this process stood still, so that the lapsed leases and timeouts that follow are not taken for a fault
+ * of JetStream.
+ */
 import process from "node:process";
 import { Lifetime } from "@amqp/util";
 import type { Log } from "../logger.ts";
@@ -33,7 +36,10 @@ export class PauseWatch {
     watches.add(this);
   }
 
-  /** Describes a recent pause that outlasted a lease. A pause that has just ended is logged first, before its consequences. */
+  /**
+   * Describes a recent pause that outlasted a lease. A pause that has just ended is logged first, before its
+   * consequences.
+   */
   static recent(): string | undefined {
     let text: string | undefined;
     for (const watch of watches) {
@@ -44,7 +50,9 @@ export class PauseWatch {
     return text;
   }
 
-  /** Like {@link recent}, for a lease that has just lapsed. A shorter pause can cause that if it delays a due renewal. */
+  /**
+   * Like {@link recent}, for a lease that has just lapsed. A shorter pause can cause that if it delays a due renewal.
+   */
   static beforeLapse(): string | undefined {
     for (const watch of watches) {
       watch.#check();

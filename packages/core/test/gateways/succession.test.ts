@@ -1,4 +1,7 @@
-/** Of a queue that serves one subscription at a time: the next one, on another gateway, begins with what the last gave back. */
+/**
+ * Of a queue that serves one subscription at a time: the next one, on another gateway, begins with what the last gave
+ * back.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { until } from "@amqp/harness/patience.ts";

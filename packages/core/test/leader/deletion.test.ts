@@ -1,4 +1,5 @@
-// A gateway that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after that.
+// A gateway that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after
+// that.
 
 import { startNats } from "@amqp/harness/nats-server.ts";
 import { expect, onTestFinished, test, vi } from "vitest";

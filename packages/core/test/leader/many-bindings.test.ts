@@ -1,4 +1,7 @@
-/** Many bindings of one queue, made one after the other: its consumer gets too much for a while, and the queue never does. */
+/**
+ * Many bindings of one queue, made one after the other: its consumer gets too much for a while, and the queue never
+ * does.
+ */
 
 import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** What is looked for after an election's time, and deleted: consumers that NATS made for an earlier leader, and no others. */
+/**
+ * What is looked for after an election's time, and deleted: consumers that NATS made for an earlier leader, and no
+ * others.
+ */
 
 import { startNats } from "@amqp/harness/nats-server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";

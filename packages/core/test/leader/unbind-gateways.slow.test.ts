@@ -1,6 +1,6 @@
 /**
- * The undoing of a binding among gateways that die, fail, or are of another version: it comes to its end, and nothing that
- * was published after unbind-ok enters.
+ * The undoing of a binding among gateways that die, fail, or are of another version: it comes to its end, and nothing
+ * that was published after unbind-ok enters.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bucket } from "@amqp/topology";

@@ -63,7 +63,9 @@ describe("with a leader, and a gateway that hears of everything late", () => {
     await until(() => heard === "everything" || (heard === "the beginning" && !ends));
   }
 
-  /** Begins an undoing, and waits until the leader knows. The other hears nothing of it before `end`, which awaits it. */
+  /**
+   * Begins an undoing, and waits until the leader knows. The other hears nothing of it before `end`, which awaits it.
+   */
   async function begin<T>(undo: () => Promise<T>): Promise<{ end(hear?: typeof heard): Promise<T> }> {
     heard = "nothing";
     const undone = undo();

@@ -1,5 +1,6 @@
-// The leader of a stream and a bucket loses its peers but still reaches the gateway's server, so it answers reads beside
-// its successor. Either answer can come first: the test repeats reads, and passes on the answer that does most harm.
+// The leader of a stream and a bucket loses its peers but still reaches the gateway's server, so it answers reads
+// beside its successor. Either answer can come first: the test repeats reads, and passes on the answer that does most
+// harm.
 
 import { type ClusterServer, NatsCluster } from "@amqp/harness/nats-cluster.ts";
 import { type RequestConnection, RollbackGuard, unguarded } from "@amqp/jetstream/internal";
@@ -80,7 +81,10 @@ async function connectTo({ url }: ClusterServer) {
   return client;
 }
 
-/** The outsider has no copy of `STREAMS`. It leads the cluster, because a server that hears no such leader refuses to read messages. */
+/**
+ * The outsider has no copy of `STREAMS`. It leads the cluster, because a server that hears no such leader refuses to
+ * read messages.
+ */
 async function startCluster() {
   const cluster = await NatsCluster.start({ size: 4, partitionable: true });
   onTestFinished(() => cluster.stop());

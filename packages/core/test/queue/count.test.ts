@@ -131,7 +131,8 @@ describe("ready", () => {
       stage.name,
       new Proxy(stage.site.js, {
         get: (target, property) => {
-          // The first that is asked of a stretch has heard of one message, the second of all, and of more than there is.
+          // The first that is asked of a stretch has heard of one message, the second of all, and of more than there
+          // is.
           if (property === "count") return async () => (asked++ % 2 === 0 ? 1 : 40);
           const value: unknown = Reflect.get(target, property, target);
           return typeof value === "function" ? value.bind(target) : value;

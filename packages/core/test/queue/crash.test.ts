@@ -8,7 +8,9 @@ import { setStage } from "./stage.ts";
 
 const stage = setStage("crash");
 
-/** NATS writes down the first of what it gives out at once, and what follows only a moment later: so it forgets that. */
+/**
+ * NATS writes down the first of what it gives out at once, and what follows only a moment later: so it forgets that.
+ */
 async function oneByOne(client: Client, count: number): Promise<void> {
   for (let n = 0; n < count; n++) {
     await stage.publish(1, { first: n });

@@ -109,7 +109,8 @@ describe("without acknowledgement", () => {
     expect(client.numbers).toEqual(numbers(500));
   });
 
-  // A connection holds its output during the lapse, and writes it afterwards unless another gateway has recovered the queue.
+  // A connection holds its output during the lapse, and writes it afterwards unless another gateway has recovered the
+  // queue.
   it.each([
     [true, [0, 0]],
     [false, [0]],

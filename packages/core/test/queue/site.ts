@@ -1,6 +1,6 @@
 /**
- * A real nats-server and topology for the queue's tests, with gateways that have only their queues. One site a test file; each test
- * takes names of its own.
+ * A real nats-server and topology for the queue's tests, with gateways that have only their queues. One site a test
+ * file; each test takes names of its own.
  */
 
 import { quietLog } from "@amqp/harness/fake.ts";

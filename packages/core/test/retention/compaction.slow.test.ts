@@ -1,6 +1,6 @@
 /**
- * Above a message that a queue keeps, what nobody wants goes, and nothing else: whatever a queue holds, was given back, or
- * comes to want between any two steps is still there.
+ * Above a message that a queue keeps, what nobody wants goes, and nothing else: whatever a queue holds, was given back,
+ * or comes to want between any two steps is still there.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
@@ -66,7 +66,10 @@ async function nearlyFull(): Promise<void> {
   await connection.close();
 }
 
-/** Leaves so many messages unacknowledged, as an owner that died does. Resolves to a function that acknowledges the last. */
+/**
+ * Leaves so many messages unacknowledged, as an owner that died does. Resolves to a function that acknowledges the
+ * last.
+ */
 async function pull(queue: string, count: number): Promise<() => Promise<void>> {
   const connection = await connect({ servers: server.url });
   const consumer = await jetstreamClient(connection).consumers.get("AMQP", queue);

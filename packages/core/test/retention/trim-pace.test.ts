@@ -120,7 +120,8 @@ test("law: under traffic trims take less than 0.5 % of the time, and reading the
   fc.assert(
     fc.property(fc.array(costs, { minLength: 2, maxLength: 20 }), (rounds) => {
       const pace = new TrimPace();
-      // A round that is slower than both its predecessor and a quarter of a second has waited for NATS, which is no load.
+      // A round that is slower than both its predecessor and a quarter of a second has waited for NATS, which is no
+      // load.
       const previous = { read: 0, trim: 0 };
       const spend = (kind: "read" | "trim", ms: number): void => {
         spent[kind] += Math.min(ms, Math.max(previous[kind], 250));

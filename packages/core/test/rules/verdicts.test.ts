@@ -1,4 +1,5 @@
-// The time that counts towards a deletion, and the places that may begin one. The simulation tests the verdicts between gateways.
+// The time that counts towards a deletion, and the places that may begin one. The simulation tests the verdicts between
+// gateways.
 
 import { globSync, readFileSync } from "node:fs";
 import { join, sep } from "node:path";

@@ -1,4 +1,7 @@
-/** The broker's `syncStream` for the embedded server: one sync of a stream runs at a time, and covers all who waited for it. */
+/**
+ * The broker's `syncStream` for the embedded server: one sync of a stream runs at a time, and covers all who waited for
+ * it.
+ */
 import { join } from "node:path";
 import type { Logger } from "pino";
 import { streamsFolder } from "./layout.ts";

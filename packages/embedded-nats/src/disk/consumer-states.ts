@@ -1,6 +1,7 @@
 /**
- * A synced copy of all consumers' states. nats-server renames an unsynced file over a consumer's state, which a power cut leaves
- * empty on XFS. The queue would then repeat every message that the stream still stores. The copy is one file, so it costs one sync.
+ * A synced copy of all consumers' states. nats-server renames an unsynced file over a consumer's state, which a power
+ * cut leaves empty on XFS. The queue would then repeat every message that the stream still stores. The copy is one
+ * file, so it costs one sync.
  */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
@@ -16,7 +17,10 @@ const CONSUMERS_PER_TURN = 100;
 const WRITTEN_BACK_MS = 60_000;
 
 interface SavedState {
-  /** The checksum of the configuration. It covers the time of creation, so a later consumer of the same name has another. */
+  /**
+   * The checksum of the configuration. It covers the time of creation, so a later consumer of the same name has
+   * another.
+   */
   readonly checksum: string;
   /** The consumer's state, encoded in base64. */
   readonly state: string;
@@ -33,7 +37,9 @@ export class ConsumerStates {
     this.#dataDir = dataDir;
   }
 
-  /** Puts back the states that are lost, and returns the folders of their consumers. Call it before nats-server starts. */
+  /**
+   * Puts back the states that are lost, and returns the folders of their consumers. Call it before nats-server starts.
+   */
   restore(): readonly string[] {
     const saved = this.#readCopy();
     return listConsumerFolders(this.#dataDir).filter((folder) => {
@@ -46,7 +52,10 @@ export class ConsumerStates {
     });
   }
 
-  /** Writes the copy if a state has changed, and syncs new configurations until `signal` is aborted. Calls must not overlap. */
+  /**
+   * Writes the copy if a state has changed, and syncs new configurations until `signal` is aborted. Calls must not
+   * overlap.
+   */
   async save(signal: AbortSignal): Promise<void> {
     const states = new Map<string, SavedState>();
     const reconfigured: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * The files in which nats-server stores a stream. This layout is no public interface, so it is used only with the versions for
- * which it is tested, and after the probe in probe.ts.
+ * The files in which nats-server stores a stream. This layout is no public interface, so it is used only with the
+ * versions for which it is tested, and after the probe in probe.ts.
  *
  *     jetstream/$G/streams/<stream>/meta.inf, meta.sum   the configuration and its checksum
  *                                   msgs/<n>.blk         message blocks; only the one with the highest number grows

@@ -1,6 +1,6 @@
 /**
- * Checks that the gateway can sync the store itself: the file system must have hard links and sync folders, and the embedded server
- * must store a message where layout.ts expects it, before its PubAck.
+ * Checks that the gateway can sync the store itself: the file system must have hard links and sync folders, and the
+ * embedded server must store a message where layout.ts expects it, before its PubAck.
  */
 import { randomUUID } from "node:crypto";
 import { existsSync, linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";

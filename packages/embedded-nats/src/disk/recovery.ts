@@ -1,6 +1,6 @@
 /**
- * Repairs a stream's files after the page cache was lost, before nats-server reads them. Every step errs towards a duplicate:
- * it never removes a message that was synced.
+ * Repairs a stream's files after the page cache was lost, before nats-server reads them. Every step errs towards a
+ * duplicate: it never removes a message that was synced.
  */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
@@ -57,7 +57,10 @@ function restoreBlocks(folder: string): number {
   return restored;
 }
 
-/** A compaction only removes messages. So a version with a later message was written completely before that one was appended. */
+/**
+ * A compaction only removes messages. So a version with a later message was written completely before that one was
+ * appended.
+ */
 function holdsMore(version: readonly StoredRecord[], other: readonly StoredRecord[]): boolean {
   const [last, otherLast] = [version.at(-1)?.sequence ?? 0n, other.at(-1)?.sequence ?? 0n];
   return last === otherLast ? version.length > other.length : last > otherLast;
@@ -71,7 +74,9 @@ function restore(link: string, path: string): void {
   renameSync(temporary, path);
 }
 
-/** A transaction is stored as one batch. Its first half alone could acknowledge a message whose copy is in the second. */
+/**
+ * A transaction is stored as one batch. Its first half alone could acknowledge a message whose copy is in the second.
+ */
 function dropPartialBatch(folder: string): number {
   const cuts: { readonly path: string; readonly offset: number }[] = [];
   let batch: string | undefined;

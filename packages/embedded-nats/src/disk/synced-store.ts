@@ -1,6 +1,6 @@
 /**
- * The store of the embedded server across its runs: repaired after a power cut, protected by hard links while confirms wait for
- * the disk, and left without links after an orderly stop.
+ * The store of the embedded server across its runs: repaired after a power cut, protected by hard links while confirms
+ * wait for the disk, and left without links after an orderly stop.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -61,7 +61,9 @@ export class SyncedStore {
     await this.#unlink((await findFileSystemObstacle(this.#dataDir)) === undefined);
   }
 
-  /** Links every block, and from then on releases the links that are no longer needed and saves the consumers' states. */
+  /**
+   * Links every block, and from then on releases the links that are no longer needed and saves the consumers' states.
+   */
   async protect(): Promise<void> {
     writeFileSync(join(this.#dataDir, MARKER_FILE), identifyPageCache(this.#dataDir) ?? "", { flush: true });
     await Promise.all([this.#dataDir, dirname(this.#dataDir)].map((path) => flushFolder(path).catch(() => false)));
@@ -134,7 +136,9 @@ export class SyncedStore {
   }
 }
 
-/** Changes when the machine has restarted or the folder's disk was attached again. Undefined if the system does not say. */
+/**
+ * Changes when the machine has restarted or the folder's disk was attached again. Undefined if the system does not say.
+ */
 function identifyPageCache(folder: string): string | undefined {
   try {
     const { dev } = statSync(folder, { bigint: true });

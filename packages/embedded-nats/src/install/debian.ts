@@ -1,8 +1,8 @@
 /**
- * nats-server out of Debian's own archive, for machines that have apt: Debian 12 ships 2.9, which is too old, and `testing` a
- * new one that depends on libc6 alone. apt fetches it with state, cache and source list of its own in a temporary folder: no
- * root, nothing of the system's apt changes, and the archive's signature is checked. The mirror is the one this machine's apt
- * is set to, so that no host is named here.
+ * nats-server out of Debian's own archive, for machines that have apt: Debian 12 ships 2.9, which is too old, and
+ * `testing` a new one that depends on libc6 alone. apt fetches it with state, cache and source list of its own in a
+ * temporary folder: no root, nothing of the system's apt changes, and the archive's signature is checked. The mirror is
+ * the one this machine's apt is set to, so that no host is named here.
  */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { readdir } from "node:fs/promises";

@@ -1,7 +1,8 @@
 /**
- * Finds a nats-server that is new enough, or fetches one: NATS_SERVER_BIN, PATH, an earlier fetch, the tested release's archive,
- * Homebrew, the system's own apt, in this order. Works from the repository and from an npm install alike; the embedded
- * server uses it, and the repository's scripts for its tests. Each failed attempt is recorded for the one final error.
+ * Finds a nats-server that is new enough, or fetches one: NATS_SERVER_BIN, PATH, an earlier fetch, the tested release's
+ * archive, Homebrew, the system's own apt, in this order. Works from the repository and from an npm install alike; the
+ * embedded server uses it, and the repository's scripts for its tests. Each failed attempt is recorded for the one
+ * final error.
  */
 import { existsSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
@@ -31,9 +32,14 @@ export interface FindOptions {
   readonly tell?: (line: string) => void;
   /** Where fetched servers are kept. */
   readonly cache?: string;
-  /** The data folder, which keeps fetched servers if the cache cannot be created, as for a user without a home folder. */
+  /**
+   * The data folder, which keeps fetched servers if the cache cannot be created, as for a user without a home folder.
+   */
   readonly dataDir?: string;
-  /** Ways to fetch one, each into an empty folder; by default the release archive, Homebrew and apt. The first also replaces an outdated download. */
+  /**
+   * Ways to fetch one, each into an empty folder; by default the release archive, Homebrew and apt. The first also
+   * replaces an outdated download.
+   */
   readonly fetchers?: readonly Fetcher[];
 }
 

@@ -1,8 +1,9 @@
 /**
  * Downloads nats-server's release archive and verifies its SHA-256. An archive with another checksum is not unpacked.
  *
- * An archive without a pinned checksum is verified against the release's SHA256SUMS, which detects a damaged download but not a
- * replaced release. `docker history --no-trunc nats:<version>-alpine` shows the checksums of the Linux archives.
+ * An archive without a pinned checksum is verified against the release's SHA256SUMS, which detects a damaged download
+ * but not a replaced release. `docker history --no-trunc nats:<version>-alpine` shows the checksums of the Linux
+ * archives.
  */
 import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";

@@ -3,8 +3,8 @@ import { execFile } from "node:child_process";
 import { compareVersions, parseVersion } from "@amqp/util";
 
 /**
- * The oldest external nats-server that serves: consumers with several filters came with 2.10, and filters that overlap in part
- * deliver a message once from 2.12.5 on.
+ * The oldest external nats-server that serves: consumers with several filters came with 2.10, and filters that overlap
+ * in part deliver a message once from 2.12.5 on.
  */
 export const MINIMUM_VERSION = "2.12.5";
 /** The oldest version to embed, which Debian ships: earlier ones have faults that strand messages or leak. */

@@ -1,8 +1,9 @@
 /**
  * The claim on a data folder: two nats-servers on one store destroy it, and nats-server does not lock its store.
  *
- * The gateway holds one lock. Its nats-server inherits a second one, because it outlives a killed gateway: the next gateway stops
- * it, and is refused if it cannot. The PID files name the holders, and keep out earlier releases, which take no lock.
+ * The gateway holds one lock. Its nats-server inherits a second one, because it outlives a killed gateway: the next
+ * gateway stops it, and is refused if it cannot. The PID files name the holders, and keep out earlier releases, which
+ * take no lock.
  */
 
 import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -31,7 +32,10 @@ const POLL_MS = 50;
 const SERVER_NAME = "amqp-gateway";
 const GATEWAY_FILE = "gateway.pid";
 
-/** Claims `folder`, creating it if necessary, and stops a nats-server that an earlier gateway left on it. @throws BootError */
+/**
+ * Claims `folder`, creating it if necessary, and stops a nats-server that an earlier gateway left on it.
+ * @throws BootError
+ */
 export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
   const gatewayFile = join(folder, GATEWAY_FILE);
   const serverFile = join(folder, "nats-server.pid");
@@ -87,7 +91,9 @@ export function isLockedElsewhere(folder: string): boolean {
   return lock === undefined;
 }
 
-/** The name of the nats-server on this folder. It is the same through every path to the folder, and differs for a copy. */
+/**
+ * The name of the nats-server on this folder. It is the same through every path to the folder, and differs for a copy.
+ */
 export function serverNameOf(folder: string): string {
   const stats = statSync(folder, { bigint: true, throwIfNoEntry: false });
   return `${SERVER_NAME}-${stats?.dev}-${stats?.ino}`;
@@ -117,7 +123,8 @@ function inUse(folder: string, holder: string): BootError {
 
 async function stopOrphan(folder: string, file: string, log: Logger): Promise<void> {
   const recorded = read(file);
-  // Without a start time, as on Windows without PowerShell, the id may belong to any process unless the server still answers.
+  // Without a start time, as on Windows without PowerShell, the id may belong to any process unless the server still
+  // answers.
   const isUnproved = recorded === undefined || (recorded.started === "" && !(await isServed(folder)));
   if (isUnproved) return;
   const server = recorded.started === "" ? identityOf(recorded.pid) : recorded;

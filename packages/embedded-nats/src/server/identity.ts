@@ -1,6 +1,6 @@
 /**
- * Identifies a process by its PID and start time. A PID alone is reused after a crash; the pair is unique while the machine is
- * up.
+ * Identifies a process by its PID and start time. A PID alone is reused after a crash; the pair is unique while the
+ * machine is up.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

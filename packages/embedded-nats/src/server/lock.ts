@@ -1,6 +1,6 @@
 /**
- * An exclusive lock on a file, which the kernel holds until the last process with its descriptor has ended. It therefore works
- * between containers on one volume, and cannot go stale.
+ * An exclusive lock on a file, which the kernel holds until the last process with its descriptor has ended. It
+ * therefore works between containers on one volume, and cannot go stale.
  */
 import { spawnSync } from "node:child_process";
 import { closeSync, constants, openSync } from "node:fs";

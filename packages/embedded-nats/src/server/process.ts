@@ -1,6 +1,7 @@
 /**
- * One run of the nats-server process. It gets its own process group, because Ctrl-C reaches the whole group and would stop NATS
- * while the gateway is still draining. Its warnings and errors are logged at warn, and its other output at debug.
+ * One run of the nats-server process. It gets its own process group, because Ctrl-C reaches the whole group and would
+ * stop NATS while the gateway is still draining. Its warnings and errors are logged at warn, and its other output at
+ * debug.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -63,9 +64,9 @@ const FEW_CORES = 2;
 const MEMORY_RATIO = 0.4;
 
 /**
- * The server's environment. On few cores the Go runtime is limited to one, which saves the fifth of the CPU time per message
- * that it spent on waking threads (docs/contributors/design/performance.md). Go does not know a container's memory limit, of which the
- * gateway needs a part. The user's own settings take precedence.
+ * The server's environment. On few cores the Go runtime is limited to one, which saves the fifth of the CPU time per
+ * message that it spent on waking threads (docs/contributors/design/performance.md). Go does not know a container's
+ * memory limit, of which the gateway needs a part. The user's own settings take precedence.
  */
 export function environmentOf(own: NodeJS.ProcessEnv, cores: number, memoryBytes?: number): NodeJS.ProcessEnv {
   return {
@@ -171,8 +172,8 @@ function endOf(child: ChildProcess, complaints: readonly string[]): Promise<Ende
 }
 
 /**
- * The port of the server that runs on that data folder; undefined if none does. A killed server may have left a stale ports
- * file.
+ * The port of the server that runs on that data folder; undefined if none does. A killed server may have left a stale
+ * ports file.
  */
 export function portServedFrom(folder: string): number | undefined {
   if (!existsSync(folder)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Stops a nats-server in order. It closes its consumers one after the other, and only then writes its streams' indexes. It shows no
- * progress meanwhile, so the timeout grows with the number of consumers.
+ * Stops a nats-server in order. It closes its consumers one after the other, and only then writes its streams' indexes.
+ * It shows no progress meanwhile, so the timeout grows with the number of consumers.
  */
 
 import { codeOf } from "@amqp/util";

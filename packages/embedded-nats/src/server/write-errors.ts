@@ -1,6 +1,6 @@
 /**
- * Decides when the server is restarted after a write error. nats-server keeps a stream's first write error until then, and stores
- * nothing more in that stream. Only its log counts as evidence, so a limit or a slow disk causes no restart.
+ * Decides when the server is restarted after a write error. nats-server keeps a stream's first write error until then,
+ * and stores nothing more in that stream. Only its log counts as evidence, so a limit or a slow disk causes no restart.
  */
 
 import { rm, writeFile } from "node:fs/promises";
@@ -8,7 +8,10 @@ import { join } from "node:path";
 import { diskSpace } from "@amqp/util";
 
 export const DISK_FULL: RegExp = /no space left on device|dis[ck] quota exceeded|not enough space on the disk/i;
-/** The lines of `setWriteErr` in nats-server's filestore.go and stream.go. Other lines can quote text that a client has chosen. */
+/**
+ * The lines of `setWriteErr` in nats-server's filestore.go and stream.go. Other lines can quote text that a client has
+ * chosen.
+ */
 const CRITICAL = /^(Filestore \[\S+\] Critical|JetStream stream '\S+ > \S+' critical) write error: /;
 /** Room to rewrite a block of the store. */
 const RESTART_FREE_BYTES = 8 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /**
- * The per-user folders: where the embedded server keeps its messages when AMQP_DATA_DIR names no other place, and where a
- * fetched nats-server is kept. The rules are pure, so that every platform's rule is tested on any.
+ * The per-user folders: where the embedded server keeps its messages when AMQP_DATA_DIR names no other place, and where
+ * a fetched nats-server is kept. The rules are pure, so that every platform's rule is tested on any.
  */
 import { homedir } from "node:os";
 import { posix, win32 } from "node:path";

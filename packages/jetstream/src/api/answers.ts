@@ -1,4 +1,7 @@
-/** The parts of JetStream's answers that are read. The client's own types lack some of these fields, and misdeclare others. */
+/**
+ * The parts of JetStream's answers that are read. The client's own types lack some of these fields, and misdeclare
+ * others.
+ */
 import type { StreamSettings, StreamSnapshot } from "../provision/rules.ts";
 import type { StreamLeadership } from "./quorum.ts";
 

@@ -23,7 +23,9 @@ export function bootRequests(
 
 const BOOT_RETRY_MS = 500;
 
-/** Repeats `open` while NATS is not ready. Rejects with the error of the last attempt: at once if waiting does not help. */
+/**
+ * Repeats `open` while NATS is not ready. Rejects with the error of the last attempt: at once if waiting does not help.
+ */
 export async function retryUnanswered<T>(open: () => Promise<T>, milliseconds: number, log: Log): Promise<T> {
   const shouldRetry = (error: unknown, failures: number): boolean => {
     const missing = missingFor(error);

@@ -1,9 +1,9 @@
 /**
  * Support for a cluster of NATS servers: election advisories, and waiting for servers that lag.
  *
- * A consumer's creation is answered by its leader alone. If that server died before another one had the consumer, the next
- * leader would start it at the stream's end of that time, behind messages that were confirmed meanwhile (docs/operators/cluster.md).
- * Without permission for the advisories, elections are noticed later, by the pulls.
+ * A consumer's creation is answered by its leader alone. If that server died before another one had the consumer, the
+ * next leader would start it at the stream's end of that time, behind messages that were confirmed meanwhile
+ * (docs/operators/cluster.md). Without permission for the advisories, elections are noticed later, by the pulls.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection, Subscription } from "@nats-io/nats-core";
@@ -45,8 +45,8 @@ const INFO_TIMEOUT_MS = 500;
 const MAX_SILENCE_MS = 3_000;
 
 /**
- * Resolves when the consumer has a leader, and every reachable server of its group has created it. `created` is the answer to
- * its creation. Throws {@link JetStreamError} if that takes longer than an election.
+ * Resolves when the consumer has a leader, and every reachable server of its group has created it. `created` is the
+ * answer to its creation. Throws {@link JetStreamError} if that takes longer than an election.
  */
 export async function untilCreated(
   requests: Requests,
@@ -87,8 +87,8 @@ export async function untilCreated(
 }
 
 /**
- * A consumer's leader at one end of a broken link never hears the other end. Asks it to hand over to the stream's leader, which does,
- * if that server has the consumer's state. Resolves to whether it has asked.
+ * A consumer's leader at one end of a broken link never hears the other end. Asks it to hand over to the stream's
+ * leader, which does, if that server has the consumer's state. Resolves to whether it has asked.
  */
 async function moveToStreamLeader(
   requests: Requests,
@@ -126,8 +126,9 @@ async function areAway(
 }
 
 /**
- * Resolves when the consumer's leader has received the messages that were in the stream at this call, or after the time of an
- * election. True: it leads the stream too, and knows that they are confirmed. False: it learns that a moment later.
+ * Resolves when the consumer's leader has received the messages that were in the stream at this call, or after the time
+ * of an election. True: it leads the stream too, and knows that they are confirmed. False: it learns that a moment
+ * later.
  */
 export async function untilCaughtUp(requests: Requests, stream: string, consumer: string): Promise<boolean> {
   let first: number | undefined;

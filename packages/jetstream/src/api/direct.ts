@@ -1,9 +1,9 @@
 /**
  * Sends direct gets, and checks their answers.
  *
- * A stream shares its direct gets with every mirror of it. A mirror keeps messages that the stream has deleted, and lacks others. A
- * message names the stream that sent it, but "not found" does not. So this module returns only the stream's own messages, and never
- * reports an absence: that needs the answer of the stream's leader.
+ * A stream shares its direct gets with every mirror of it. A mirror keeps messages that the stream has deleted, and
+ * lacks others. A message names the stream that sent it, but "not found" does not. So this module returns only the
+ * stream's own messages, and never reports an absence: that needs the answer of the stream's leader.
  */
 import { Buffer } from "node:buffer";
 import type { Msg, NatsConnection } from "@nats-io/nats-core";
@@ -11,7 +11,9 @@ import type { Msg, NatsConnection } from "@nats-io/nats-core";
 /** Beside one mirror, so many requests all miss the stream once in 65,536 times. */
 export const ATTEMPTS_BESIDE_MIRROR = 16;
 
-/** The server appends these to the stored headers, which may have the same names. The last two appear only in a batch. */
+/**
+ * The server appends these to the stored headers, which may have the same names. The last two appear only in a batch.
+ */
 const APPENDED_HEADERS =
   /^Nats-Stream: (.*)\r\nNats-Subject: ([^\r]*)\r\nNats-Sequence: (\d+)\r\nNats-Time-Stamp: (.*)\r\n(?:.*\r\nNats-Last-Sequence: (\d+)\r\n)?\r\n$/;
 const EMPTY_HEADERS = "NATS/1.0\r\n";
@@ -40,7 +42,9 @@ export interface DirectMessage {
   readonly previous: number;
 }
 
-/** `mirror`: a message from another stream. `unproven`: "not found", from whichever stream. `status`: any other status. */
+/**
+ * `mirror`: a message from another stream. `unproven`: "not found", from whichever stream. `status`: any other status.
+ */
 export type DirectAnswer = DirectMessage | "mirror" | "unproven" | "status";
 
 export interface DirectBatch {
@@ -68,7 +72,9 @@ export async function getDirect(request: DirectRequest, query: string): Promise<
   return check(await client.request(subjectOf(request), query, { timeout }), stream);
 }
 
-/** Requests consecutive messages. Resolves to undefined if every attempt is answered by a mirror, or with "not found". */
+/**
+ * Requests consecutive messages. Resolves to undefined if every attempt is answered by a mirror, or with "not found".
+ */
 export async function getDirectBatch(
   { requests, name }: BatchSource,
   query: BatchQuery,

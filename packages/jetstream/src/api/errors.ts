@@ -142,7 +142,9 @@ export function batchLimitOf(description: string): number {
   return Number(/batch is too large: (\d+)/.exec(description)?.[1] ?? Number.POSITIVE_INFINITY);
 }
 
-/** Whether a server was stopped while it wrote a batch. It completes the batch at its next start, or its peers have it. */
+/**
+ * Whether a server was stopped while it wrote a batch. It completes the batch at its next start, or its peers have it.
+ */
 export function wasInterrupted(code: number, description: string): boolean {
   return code === Code.storeFailed && description === "store is closed";
 }
@@ -153,8 +155,8 @@ export function isTemporary(code: number): boolean {
 }
 
 /**
- * Whether a refused batch may succeed in a moment. It is incomplete if its leader changed in the middle of it, or if the server had
- * too many open batches at its first message. That limit has no code in some versions, only a text.
+ * Whether a refused batch may succeed in a moment. It is incomplete if its leader changed in the middle of it, or if
+ * the server had too many open batches at its first message. That limit has no code in some versions, only a text.
  */
 export function isBatchTemporary(code: number, description: string): boolean {
   return isTemporary(code) || code === Code.batchIncomplete || description.includes("too many inflight");
@@ -177,7 +179,9 @@ export function isConflict(code: number): boolean {
   return code === Code.wrongSequence || code === Code.wrongSequenceNow;
 }
 
-/** Whether a deletion failed because the message is not there. `messageDeleteFailed` stands for any error of the store. */
+/**
+ * Whether a deletion failed because the message is not there. `messageDeleteFailed` stands for any error of the store.
+ */
 export function isGone(code: number, description: string): boolean {
   if (code === Code.messageDeleteFailed) return /no message found|stream store EOF|deleted message/.test(description);
   return code === Code.noMessage || code === Code.sequenceNotFound;

@@ -1,6 +1,6 @@
 /**
- * Moves the leaders of streams and consumers off servers that cannot serve them. Each request names the successor, and a leader
- * refuses to hand over to itself, so several gateways may ask at once.
+ * Moves the leaders of streams and consumers off servers that cannot serve them. Each request names the successor, and
+ * a leader refuses to hand over to itself, so several gateways may ask at once.
  */
 
 import { forEachConcurrently } from "@amqp/util";
@@ -14,7 +14,10 @@ const MAX_CONCURRENT_MOVES = 64;
 /** Nobody answers for a consumer during its election, which must not hold up the others. */
 const MOVE_TIMEOUT_MS = 500;
 
-/** Asks a stream's leader on one of these servers to hand over to another member. Resolves to that member, if it has asked. */
+/**
+ * Asks a stream's leader on one of these servers to hand over to another member. Resolves to that member, if it has
+ * asked.
+ */
 export async function moveLeaderOff(
   requests: Requests,
   { config, cluster }: StreamInfo,
@@ -29,7 +32,8 @@ export async function moveLeaderOff(
 }
 
 /**
- * Asks the leader of each of a stream's consumers to hand over to that server. NATS ignores this for a consumer with one replica.
+ * Asks the leader of each of a stream's consumers to hand over to that server. NATS ignores this for a consumer with
+ * one replica.
  * @param moved the consumers to skip; those that have agreed, or are there already, are added
  */
 export async function moveConsumerLeaders(

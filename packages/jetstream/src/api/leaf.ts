@@ -1,8 +1,9 @@
 /**
  * Keeps requests to JetStream's API, and their replies, within `max_payload`.
  *
- * A server sends replies of any size to its own clients, but a leaf node closes its link to the hub at an oversized one, for
- * all of its users. Two replies can be that large: a stored message, which the API encodes as base64, and a list of subjects.
+ * A server sends replies of any size to its own clients, but a leaf node closes its link to the hub at an oversized
+ * one, for all of its users. Two replies can be that large: a stored message, which the API encodes as base64, and a
+ * list of subjects.
  */
 import { Buffer } from "node:buffer";
 import type { NatsConnection } from "@nats-io/nats-core";
@@ -67,8 +68,8 @@ interface StreamRead {
 }
 
 /**
- * A direct get returns the message unencoded. Any replica may answer it, also one that lags, so on a replicated stream the
- * leader is still asked unless the message is too large for that. Only the leader can say that there is no message.
+ * A direct get returns the message unencoded. Any replica may answer it, also one that lags, so on a replicated stream
+ * the leader is still asked unless the message is too large for that. Only the leader can say that there is no message.
  */
 async function getMessage(read: StreamRead): Promise<string> {
   const info = await read.info();
@@ -89,7 +90,10 @@ async function getMessage(read: StreamRead): Promise<string> {
   return isReplicated && reply.length < read.maxReplyBytes ? await read.send() : reply;
 }
 
-/** Repeats the direct get beside a mirror, because the message that the mirror lacks may be too large for the leader's reply. */
+/**
+ * Repeats the direct get beside a mirror, because the message that the mirror lacks may be too large for the leader's
+ * reply.
+ */
 async function findDirectly({ client, direct }: StreamRead): Promise<DirectMessage | undefined> {
   for (let attempt = 0; attempt < ATTEMPTS_BESIDE_MIRROR; attempt++) {
     const answer = await direct();
@@ -101,7 +105,10 @@ async function findDirectly({ client, direct }: StreamRead): Promise<DirectMessa
   return undefined;
 }
 
-/** Asks the leader for a message that no direct get has found. Any other outcome than "no message" is a sign of a mirror. */
+/**
+ * Asks the leader for a message that no direct get has found. Any other outcome than "no message" is a sign of a
+ * mirror.
+ */
 async function confirmAbsence({ client, send }: StreamRead): Promise<string> {
   let reply: string | undefined;
   try {

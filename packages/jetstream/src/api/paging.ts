@@ -1,8 +1,8 @@
 /**
  * Reads a list that JetStream pages by offset, without missing an entry.
  *
- * The server sorts the list again for each page, so a deletion between two requests shifts an entry across the seam. Pages
- * therefore overlap, and a page counts only if it contains an entry of an earlier one.
+ * The server sorts the list again for each page, so a deletion between two requests shifts an entry across the seam.
+ * Pages therefore overlap, and a page counts only if it contains an entry of an earlier one.
  */
 import { JetStreamError } from "./errors.ts";
 import type { Requests } from "./requests.ts";

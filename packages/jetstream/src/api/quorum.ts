@@ -1,9 +1,12 @@
 /**
- * Detects a deposed leader. A stream's leader that is cut off from its peers keeps answering reads, with outdated state, while its
- * successor stores messages.
+ * Detects a deposed leader. A stream's leader that is cut off from its peers keeps answering reads, with outdated
+ * state, while its successor stores messages.
  */
 
-/** How long a leader answers after it lost its quorum: nats-server checks every 10 s whether it has heard one within 10 s. */
+/**
+ * How long a leader answers after it lost its quorum: nats-server checks every 10 s whether it has heard one within 10
+ * s.
+ */
 export const DEPOSED_LEADER_MS = 20_000;
 
 /** Peers answer a heartbeat every second, and elect a successor after four seconds without one at the earliest. */
@@ -46,14 +49,17 @@ export function hasQuorum({ cluster }: StreamLeadership): boolean {
   return (heard.length + 1) * 2 > peers.length + 1;
 }
 
-/** Whether the stream's leader gave this answer. Without a leader every member of a stream's group answers, each with its own outdated state. So does a deposed leader. */
+/**
+ * Whether the stream's leader gave this answer. Without a leader every member of a stream's group answers, each with
+ * its own outdated state. So does a deposed leader.
+ */
 export function isFromStreamLeader(answer: StreamLeadership): boolean {
   return answer.cluster === undefined || (Boolean(answer.cluster.leader) && hasQuorum(answer));
 }
 
 /**
- * Whether the answering leader was elected recently, and has not heard from a member since. That member may be its predecessor, and
- * answer `STREAM.MSG.GET` with "no message found". Such a reply does not name its server.
+ * Whether the answering leader was elected recently, and has not heard from a member since. That member may be its
+ * predecessor, and answer `STREAM.MSG.GET` with "no message found". Such a reply does not name its server.
  */
 export function mayHaveDeposedLeader({ ts = "", cluster }: StreamLeadership): boolean {
   const ledMs = Date.parse(ts) - Date.parse(cluster?.leader_since ?? "");

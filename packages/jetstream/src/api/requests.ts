@@ -17,8 +17,8 @@ import { isFromStreamLeader, type StreamLeadership } from "./quorum.ts";
 import { ReplyWindow } from "./reply-window.ts";
 
 /**
- * Called in the tick in which a write leaves for JetStream, before every attempt. If it throws, the write ends with that error
- * and the attempt is not sent.
+ * Called in the tick in which a write leaves for JetStream, before every attempt. If it throws, the write ends with
+ * that error and the attempt is not sent.
  */
 export type LeaseCheck = () => void;
 
@@ -114,7 +114,10 @@ export class Requests {
     return this.#read(verb, body, timeout, readReply<T>);
   }
 
-  /** As {@link read}, of a stored message; undefined if there is none. Polling clients cause that too often for an exception. */
+  /**
+   * As {@link read}, of a stored message; undefined if there is none. Polling clients cause that too often for an
+   * exception.
+   */
   readMessage(stream: string, query: object): Promise<RawMessage | undefined> {
     return this.#read(`STREAM.MSG.GET.${stream}`, query, this.#options.readTimeout, readMessageReply);
   }
@@ -143,7 +146,10 @@ export class Requests {
     });
   }
 
-  /** Repeated only if it was certainly not done. The error has `timeout` if the outcome is unknown. Throws what `leaseCheck` throws. */
+  /**
+   * Repeated only if it was certainly not done. The error has `timeout` if the outcome is unknown. Throws what
+   * `leaseCheck` throws.
+   */
   write<T>(verb: string, body?: object, options?: WriteOptions): Promise<T> {
     return this.#write(verb, this.subject(verb), toPayload(body), options);
   }
@@ -298,8 +304,8 @@ function toPayload(body: object | undefined): string {
 }
 
 /**
- * A server that is starting also answers for the consumers that it has not loaded yet, often before their leaders do. It reports no
- * cluster, no deliveries and no messages.
+ * A server that is starting also answers for the consumers that it has not loaded yet, often before their leaders do.
+ * It reports no cluster, no deliveries and no messages.
  */
 function isFromConsumerLeader({ cluster }: StreamLeadership, isClustered: boolean): boolean {
   return !isClustered || cluster?.leader !== undefined;
@@ -309,7 +315,10 @@ function isRefusedByFollower(reply: string): boolean {
   return reply.length < 500 && reply.includes(`"err_code":${Code.clusterNotAvailable}`);
 }
 
-/** A server that is cut off from the cluster's leader refuses every request that reaches it, sooner than the leader answers. */
+/**
+ * A server that is cut off from the cluster's leader refuses every request that reaches it, sooner than the leader
+ * answers.
+ */
 async function preferLeader(refusal: string, later: readonly string[], deadline: number): Promise<string> {
   const answer = (): string | undefined => later.find((reply) => !isRefusedByFollower(reply));
   await atMostUntil(Math.min(LEADER_ANSWER_MS, deadline - performance.now() - RETRY_MS), () => answer() !== undefined);

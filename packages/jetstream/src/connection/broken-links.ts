@@ -1,14 +1,18 @@
 /**
- * Decides which connections must leave their NATS server because it has lost its link to another one. NATS forwards a message over
- * one route only, so the clients at the two ends cannot hear each other, although both ends have a majority.
+ * Decides which connections must leave their NATS server because it has lost its link to another one. NATS forwards a
+ * message over one route only, so the clients at the two ends cannot hear each other, although both ends have a
+ * majority.
  *
- * A silent server alone moves nobody, because it may be down. The evidence of a broken link is that a third server still hears it,
- * or that a silent gateway keeps renewing its lease. A server without a majority is left to `peers.ts`.
+ * A silent server alone moves nobody, because it may be down. The evidence of a broken link is that a third server
+ * still hears it, or that a silent gateway keeps renewing its lease. A server without a majority is left to `peers.ts`.
  */
 
 /** After a start, a server opens its routes one by one. So the evidence must be found in this many rounds. */
 const EVIDENCE_ROUNDS = 3;
-/** How long evidence and verdicts are remembered. A connection that arrives at the link's other end meanwhile leaves it at once. */
+/**
+ * How long evidence and verdicts are remembered. A connection that arrives at the link's other end meanwhile leaves it
+ * at once.
+ */
 const MEMORY_ROUNDS = 12;
 /** After this many moves a connection counts as stranded, and the wait before each further move doubles. */
 const PROMPT_MOVES = 3;
@@ -60,7 +64,10 @@ export class BrokenLinks<C> {
     return this.#silences.size > 0;
   }
 
-  /** Whether the next round should also ask the servers that have no connection. That becomes rare while a server is simply down. */
+  /**
+   * Whether the next round should also ask the servers that have no connection. That becomes rare while a server is
+   * simply down.
+   */
   get needsAllViews(): boolean {
     if (this.#round < this.#suspectedUntil) return true;
     return [...this.#silences.values()].some(({ since, evidence }) => {

@@ -1,6 +1,6 @@
 /**
- * Collects the findings for `broken-links.ts`, and moves the connections that it names. Each connection of a process chooses its
- * server by itself, so a round asks once through every server that is in use.
+ * Collects the findings for `broken-links.ts`, and moves the connections that it names. Each connection of a process
+ * chooses its server by itself, so a round asks once through every server that is in use.
  */
 import { within } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";

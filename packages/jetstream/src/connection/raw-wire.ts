@@ -1,10 +1,10 @@
 /**
  * Messages written and read as octets on the NATS client's own socket: PUB and HPUB out, MSG and HMSG in.
  *
- * It gathers the messages of a tick into one write, and takes the messages of its own subscriptions before the client parses
- * them. The client keeps all other work, including the subscriptions themselves. Measured, this costs a fraction of the
- * client's own calls (docs/contributors/design/performance.md). `clientInternals` checks these assumptions about the client's internals;
- * with a version that breaks any of them, `ClientWire` is used:
+ * It gathers the messages of a tick into one write, and takes the messages of its own subscriptions before the client
+ * parses them. The client keeps all other work, including the subscriptions themselves. Measured, this costs a fraction
+ * of the client's own calls (docs/contributors/design/performance.md). `clientInternals` checks these assumptions about
+ * the client's internals; with a version that breaks any of them, `ClientWire` is used:
  *
  *   in:  for await (chunk of transport) this.parser.parse(chunk);     parser is created anew for each connection
  *        this.processMsg(message, data)                               calls a subscription's callback
@@ -21,8 +21,8 @@ import { type Outgoing, requireSubject, type Wire, type WireSubscription } from 
 /** Above this size, a write leaves before the end of the tick, so that the server can work on it meanwhile. */
 const EARLY_FLUSH_BYTES: number = 128 * 1024;
 /**
- * How long a settlement may be written without checking the leases again, of which each virtual host on this connection has its
- * own. A lease is relied upon for 300 ms less than it lasts.
+ * How long a settlement may be written without checking the leases again, of which each virtual host on this connection
+ * has its own. A lease is relied upon for 300 ms less than it lasts.
  */
 const LEASE_RECHECK_MS = 200;
 /** How many subjects' lines are cached. */
@@ -176,7 +176,9 @@ export class RawWire implements Wire, SplitterListener {
     this.#parser.parse(octets);
   }
 
-  /** Anyone in the account can send to a subscription. If its handler threw, the client would stop reading the socket. */
+  /**
+   * Anyone in the account can send to a subscription. If its handler threw, the client would stop reading the socket.
+   */
   #guarded<Message>(handle: (message: Message, data?: Uint8Array) => void): typeof handle {
     return (message, data) => {
       try {
@@ -353,7 +355,10 @@ export class Splitter {
     this.#listener = listener;
   }
 
-  /** Splits a socket's chunk into frames. A large chunk is freed if all of it was copied, so the caller must not read it again. */
+  /**
+   * Splits a socket's chunk into frames. A large chunk is freed if all of it was copied, so the caller must not read it
+   * again.
+   */
   push(chunk: Buffer): void {
     const isCopied = this.#split(chunk);
     const { buffer, length } = chunk;

@@ -1,7 +1,7 @@
 /**
- * Messages on one NATS connection: the port for publishes, deliveries and acknowledgements, and its implementation with the
- * client's own calls, which works with every version of the client. `raw-wire.ts` is the faster one. Connecting, TLS, logins
- * and pings are always the client's.
+ * Messages on one NATS connection: the port for publishes, deliveries and acknowledgements, and its implementation with
+ * the client's own calls, which works with every version of the client. `raw-wire.ts` is the faster one. Connecting,
+ * TLS, logins and pings are always the client's.
  */
 import { Buffer } from "node:buffer";
 import type { MsgHdrs, NatsConnection } from "@nats-io/nats-core";
@@ -33,13 +33,19 @@ export interface WireSubscription {
 
 export interface Wire {
   /**
-   * Whether acknowledgements may still be written late in their tick. If not, the bytes of the tick are dropped, and the
-   * connection is opened again. Not called for the client's own calls.
+   * Whether acknowledgements may still be written late in their tick. If not, the bytes of the tick are dropped, and
+   * the connection is opened again. Not called for the client's own calls.
    */
   mayWrite: () => boolean;
-  /** Called when a subscription's handler throws, also one that was given to the client itself. `ClientWire` does not call it. */
+  /**
+   * Called when a subscription's handler throws, also one that was given to the client itself. `ClientWire` does not
+   * call it.
+   */
   handlerFailed?: (error: unknown) => void;
-  /** After so many received bytes, other sockets get a turn. Node.js would read up to 2 MiB first. `ClientWire` cannot yield. */
+  /**
+   * After so many received bytes, other sockets get a turn. Node.js would read up to 2 MiB first. `ClientWire` cannot
+   * yield.
+   */
   yieldAfterBytes?: number;
   /** `failed` is called if the server does not permit the subscription. */
   subscribe(subject: string, handler: FrameHandler, failed: (error: Error) => void): WireSubscription;
@@ -65,7 +71,9 @@ export interface Wire {
   flushClient(): void;
   /** Octets that this connection has received; undefined if the client does not say. */
   readonly received: number | undefined;
-  /** Opens the connection again, to another server if there is one, and waits for nothing that is still to be written. */
+  /**
+   * Opens the connection again, to another server if there is one, and waits for nothing that is still to be written.
+   */
   abandon(): void;
 }
 

@@ -15,9 +15,9 @@ const TERM = encoder.encode("+TERM");
 const PROGRESS = encoder.encode(IN_PROGRESS);
 const NAK = encoder.encode("-NAK");
 /**
- * A nak with a delay is written into the consumer's state, so the message is due after a restart too; the plain nak that
- * follows requeues it now, in the order of the naks. A busy server may process the two a while apart: if the message were due
- * by then, somebody would have it already, and the plain nak would have it delivered again.
+ * A nak with a delay is written into the consumer's state, so the message is due after a restart too; the plain nak
+ * that follows requeues it now, in the order of the naks. A busy server may process the two a while apart: if the
+ * message were due by then, somebody would have it already, and the plain nak would have it delivered again.
  */
 const NAK_LATER = encoder.encode('-NAK {"delay":1000000000}');
 
@@ -57,8 +57,8 @@ export class Acks {
   }
 
   /**
-   * Settles a delivery that this process has not received. A nak is plain, and a restart may forget it: a delayed nak of a message
-   * that is requeued already takes time in proportion to all requeued messages.
+   * Settles a delivery that this process has not received. A nak is plain, and a restart may forget it: a delayed nak
+   * of a message that is requeued already takes time in proportion to all requeued messages.
    */
   settleOrphan(consumer: string, sequence: number, deliverySequence: number, how: Settlement): void {
     const token = toAckSubject(this.#stream.name, consumer, sequence, deliverySequence);

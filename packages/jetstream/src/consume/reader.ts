@@ -1,8 +1,8 @@
 /**
  * Reads a stream in order from a sequence on, and follows its end.
  *
- * A cursor acknowledges nothing and has no replica. Whenever it may have lost a message, another one takes its place behind the last
- * message that arrived, so none is skipped or repeated. That is all that the loss of a server takes.
+ * A cursor acknowledges nothing and has no replica. Whenever it may have lost a message, another one takes its place
+ * behind the last message that arrived, so none is skipped or repeated. That is all that the loss of a server takes.
  */
 
 import { Count, Lifetime } from "@amqp/util";
@@ -22,7 +22,9 @@ const MAX_SILENCE_MS = 500;
 /** The messages that a {@link Reader} reads. */
 export interface ReaderSource<Message> {
   openCursor(above: number): Promise<Cursor<Message>>;
-  /** The likely size of a message. Without it, one small message at the start can cause a request for many large ones. */
+  /**
+   * The likely size of a message. Without it, one small message at the start can cause a request for many large ones.
+   */
   readonly averageBytes?: number;
   /** The next sequence, as the stream's leader has it. */
   nextAbove(above: number): Promise<number | undefined>;
@@ -34,7 +36,10 @@ export interface ReaderSource<Message> {
 
 /** Receives the messages of a {@link Reader}. */
 export interface ReaderSink<Message> {
-  /** The bytes that may be on their way, judged by earlier messages. After 0, the reader waits for {@link Reader.resume}. */
+  /**
+   * The bytes that may be on their way, judged by earlier messages. After 0, the reader waits for
+   * {@link Reader.resume}.
+   */
   room(): number;
   message(message: Message): void;
 }
@@ -93,7 +98,10 @@ export class Reader<Message extends Delivery> {
     reading.pull.request(wanted, /* wait */ true);
   }
 
-  /** Replaces a silent cursor: no later message reveals that the last ones were lost in transit, or that its server is cut off. */
+  /**
+   * Replaces a silent cursor: no later message reveals that the last ones were lost in transit, or that its server is
+   * cut off.
+   */
   check(): void {
     if (this.#isChecking) return;
     this.#isChecking = true;

@@ -1,8 +1,8 @@
 // Decides whether JetStream's refusal of a batch is final.
 //
 // A leader that has lost its quorum answers for a while, from outdated state. A batch that reaches both it and its
-// successor can be refused by one and stored by the other, and the refusal arrives first because it needs no quorum. So a write
-// that only the real leader can confirm, the barrier, follows the batch: that leader answers the two in order.
+// successor can be refused by one and stored by the other, and the refusal arrives first because it needs no quorum. So
+// a write that only the real leader can confirm, the barrier, follows the batch: that leader answers the two in order.
 import { Code, isConflict, JetStreamError } from "../api/errors.ts";
 import type { RequestOptions } from "../connection/reply-inbox.ts";
 import type { PubAckError } from "./pub-ack.ts";

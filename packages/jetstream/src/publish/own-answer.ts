@@ -1,5 +1,6 @@
 /**
- * Recognises a stream's answer to a write. Every subscriber of a subject sees the reply subject, and may answer before the stream does.
+ * Recognises a stream's answer to a write. Every subscriber of a subject sees the reply subject, and may answer before
+ * the stream does.
  *
  * nats-server 2.12 to 2.15 answer in three forms:
  * - `{"stream":"S","domain":"D","seq":7,…}`, with the domain only if the server has one;
@@ -20,7 +21,9 @@ export interface StreamIdentity {
 const STORED_START = '{"stream":"';
 const REFUSED_START = '{"error":{';
 
-/** Whether the answer has one of NATS's forms, and names no other stream. Only NATS permissions stop an exact imitation. */
+/**
+ * Whether the answer has one of NATS's forms, and names no other stream. Only NATS permissions stop an exact imitation.
+ */
 export function isAnswerOf(stream: StreamIdentity, frame: Pick<Frame, "head" | "body">): boolean {
   const { body } = frame;
   if (body.length > 0) return isUsualPubAck(stream, body) || namesStream(stream, body);

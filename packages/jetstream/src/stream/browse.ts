@@ -1,5 +1,6 @@
-// Reads a run of stored messages without a consumer. A direct get is fast, but any replica may answer it, also one that lags,
-// and its answer may break off. So it only supplies the start of the run: the stream's leader decides where the run ends.
+// Reads a run of stored messages without a consumer. A direct get is fast, but any replica may answer it, also one that
+// lags, and its answer may break off. So it only supplies the start of the run: the stream's leader decides where the
+// run ends.
 
 import { atMost, sleep } from "@amqp/util";
 import { ATTEMPTS_BESIDE_MIRROR, type DirectBatch, type DirectMessage, getDirectBatch } from "../api/direct.ts";
@@ -56,7 +57,9 @@ export class Browser {
     return found;
   }
 
-  /** Reads in batches, and asks the leader whenever they end. `pending` is the number of messages behind the last batch. */
+  /**
+   * Reads in batches, and asks the leader whenever they end. `pending` is the number of messages behind the last batch.
+   */
   async #readRun(
     filter: string,
     start: number,
@@ -91,8 +94,9 @@ export class Browser {
   }
 
   /**
-   * Whether a replica has a later message but not this one. A deposed leader can answer with a message that was deleted since, and NATS
-   * passes on only the first reply, which does not name its server. Direct gets reach the replicas at random, so several are compared.
+   * Whether a replica has a later message but not this one. A deposed leader can answer with a message that was deleted
+   * since, and NATS passes on only the first reply, which does not name its server. Direct gets reach the replicas at
+   * random, so several are compared.
    */
   async isDeleted(sequence: number): Promise<boolean> {
     const deadline = performance.now() + 2 * DIRECT_GET_TIMEOUT_MS;

@@ -1,9 +1,9 @@
 /**
  * Releases the schedules that NATS has given up.
  *
- * nats-server tries once to store the copy of a due schedule. If that fails, as in a full account, the schedule waits for the
- * next restart or election (`markInflight` in its scheduler.go). The gateway then stores the copy itself, in a conditional write
- * that also deletes the schedule, so that several gateways may try.
+ * nats-server tries once to store the copy of a due schedule. If that fails, as in a full account, the schedule waits
+ * for the next restart or election (`markInflight` in its scheduler.go). The gateway then stores the copy itself, in a
+ * conditional write that also deletes the schedule, so that several gateways may try.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StreamInfo } from "../api/answers.ts";
@@ -206,7 +206,10 @@ export class OverdueSchedules {
   }
 }
 
-/** The headers of a message that deletes a schedule. NATS refuses the message if the schedule has fired or was cancelled. */
+/**
+ * The headers of a message that deletes a schedule. NATS refuses the message if the schedule has fired or was
+ * cancelled.
+ */
 export function cancelling({ subject, sequence }: Pick<Schedule, "subject" | "sequence">): Record<string, string> {
   return {
     "Nats-Scheduler": subject,

@@ -1,12 +1,12 @@
 /**
  * Detects that NATS has lost data under an open broker, as after a power cut of its machine.
  *
- * The stream then assigns sequences again, so every sequence in this process is void: an old acknowledgement would settle a new
- * message, and a binding would discard one. The guard takes the connections down for good, and the broker is opened again, which
- * repairs the stored records.
+ * The stream then assigns sequences again, so every sequence in this process is void: an old acknowledgement would
+ * settle a new message, and a binding would discard one. The guard takes the connections down for good, and the broker
+ * is opened again, which repairs the stored records.
  *
- * A side stream has a guard of its own, which trips that of its message stream. It may be deleted and created again, which is no
- * rollback: no record names its sequences, and its readers start over.
+ * A side stream has a guard of its own, which trips that of its message stream. It may be deleted and created again,
+ * which is no rollback: no record names its sequences, and its readers start over.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { atMost } from "@amqp/util";
@@ -56,8 +56,8 @@ interface Known extends BucketPosition {
 }
 
 /**
- * How long a cluster must report a lower sequence before data counts as lost. The state of a leader without a quorum is never
- * used, but one that still reaches its peers learns of its successor only from their next answer.
+ * How long a cluster must report a lower sequence before data counts as lost. The state of a leader without a quorum is
+ * never used, but one that still reaches its peers learns of its successor only from their next answer.
  */
 export const STALE_LEADER_MS = 3_000;
 
@@ -109,7 +109,9 @@ export class RollbackGuard implements SequenceGuard {
     if (this.#parent !== undefined) this.#parent.#sides.delete(this);
   }
 
-  /** Records the stream's creation time. If a side stream was replaced, forgets its known sequences and returns true. */
+  /**
+   * Records the stream's creation time. If a side stream was replaced, forgets its known sequences and returns true.
+   */
   isReplaced(created: string): boolean {
     const before = this.#created ?? created;
     this.#created = created;
@@ -146,7 +148,10 @@ export class RollbackGuard implements SequenceGuard {
     this.sawSequence(sequence);
   }
 
-  /** The stream reported its end. `known` was {@link highest} before the request. Checks the storage if the end is lower. */
+  /**
+   * The stream reported its end. `known` was {@link highest} before the request. Checks the storage if the end is
+   * lower.
+   */
   async sawEnd(end: number, known: number): Promise<void> {
     this.sawSequence(end);
     if (end < known) await this.check(this.#options.connection);

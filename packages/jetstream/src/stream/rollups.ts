@@ -1,6 +1,6 @@
 /**
- * Warns of the rollups of other NATS clients. A stream with schedules has to allow rollups, and NATS sends no advisory for them. Their
- * only trace is a header of the message that has replaced the others.
+ * Warns of the rollups of other NATS clients. A stream with schedules has to allow rollups, and NATS sends no advisory
+ * for them. Their only trace is a header of the message that has replaced the others.
  */
 import { Buffer } from "node:buffer";
 import { readHeader } from "../connection/frame.ts";

@@ -1,8 +1,8 @@
 /**
  * Computes how many more bytes a stream may take, from its own limit, its account's storage and its disk.
  *
- * Each limit has a reserve that clients cannot fill. Dead letters use it, so that full queues can be drained. Account and disk
- * are shared with the bucket, so a part of their reserve is left to leases and topology alone.
+ * Each limit has a reserve that clients cannot fill. Dead letters use it, so that full queues can be drained. Account
+ * and disk are shared with the bucket, so a part of their reserve is left to leases and topology alone.
  */
 import type { AccountLimits } from "../provision/rules.ts";
 
@@ -20,8 +20,8 @@ export interface Usage {
   readonly streamBytes: number;
   readonly streamLimit: number;
   /**
-   * Of a stream that drops its oldest messages at `max_bytes`: its size above which nothing is admitted. The rest is for NATS,
-   * which stores the copy of a due schedule before it deletes the schedule.
+   * Of a stream that drops its oldest messages at `max_bytes`: its size above which nothing is admitted. The rest is
+   * for NATS, which stores the copy of a due schedule before it deletes the schedule.
    */
   readonly quotaBytes?: number | undefined;
   readonly accountBytes: number;

@@ -1,7 +1,7 @@
 /**
- * Replaces a stream's leader whose own copy has lost its tail. A replicated stream confirms a message once it is in the Raft log, and
- * flushes it later. If that fails, nats-server lowers the copy's last sequence, logs nothing, and leads on until the next write
- * (`flushLoop` in its filestore.go). The other servers still have the message.
+ * Replaces a stream's leader whose own copy has lost its tail. A replicated stream confirms a message once it is in the
+ * Raft log, and flushes it later. If that fails, nats-server lowers the copy's last sequence, logs nothing, and leads
+ * on until the next write (`flushLoop` in its filestore.go). The other servers still have the message.
  */
 
 import type { StreamInfo } from "../api/answers.ts";
@@ -10,7 +10,8 @@ import type { Requests } from "../api/requests.ts";
 import type { Log } from "../log.ts";
 
 /**
- * Acts only if the leader lacks a sequence that was seen during its own term. After a power cut or a restore, the term is younger.
+ * Acts only if the leader lacks a sequence that was seen during its own term. After a power cut or a restore, the term
+ * is younger.
  * @param seen that sequence, and when it was seen, by `performance.now()`
  */
 export async function replaceShrunkLeader(

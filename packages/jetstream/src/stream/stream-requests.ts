@@ -33,7 +33,10 @@ export interface StreamState {
   readonly oldest?: number | undefined;
   /** When its last message was stored, in the same way. */
   readonly newest?: number | undefined;
-  /** The previous leader may still answer searches and miss the latest messages, so an empty result justifies no deletion. */
+  /**
+   * The previous leader may still answer searches and miss the latest messages, so an empty result justifies no
+   * deletion.
+   */
   readonly mayHaveDeposedLeader?: boolean;
 }
 
@@ -150,15 +153,18 @@ export class StreamRequests {
     };
   }
 
-  /** The sequence of the first message on this filter above a sequence, or stored since a time; undefined if there is none. */
+  /**
+   * The sequence of the first message on this filter above a sequence, or stored since a time; undefined if there is
+   * none.
+   */
   async nextAbove(filter: string, above: number | Date): Promise<number | undefined> {
     const start = typeof above === "number" ? { seq: above + 1 } : { start_time: above.toISOString() };
     return (await this.requests.readMessage(this.name, { ...start, next_by_subj: filter }))?.seq;
   }
 
   /**
-   * Removes the messages below a sequence, by default the present ones, and resolves to their number. The request always names a
-   * sequence, so that it spares newer messages if it arrives late.
+   * Removes the messages below a sequence, by default the present ones, and resolves to their number. The request
+   * always names a sequence, so that it spares newer messages if it arrives late.
    */
   async purge(
     range: { readonly filter?: string; readonly below?: number | undefined } = {},
@@ -173,8 +179,8 @@ export class StreamRequests {
   }
 
   /**
-   * Removes single messages, and ignores those that are gone already. The requests of a tick are sent together: a late request
-   * removes no needed message either.
+   * Removes single messages, and ignores those that are gone already. The requests of a tick are sent together: a late
+   * request removes no needed message either.
    */
   async remove(sequences: readonly number[], leaseCheck: LeaseCheck): Promise<void> {
     const remove = (seq: number): Promise<unknown> =>

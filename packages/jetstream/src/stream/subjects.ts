@@ -1,8 +1,14 @@
-/** nats-server keeps every distinct subject of every stream in memory. This limits them for a server that shares this process's memory. */
+/**
+ * nats-server keeps every distinct subject of every stream in memory. This limits them for a server that shares this
+ * process's memory.
+ */
 import { memoryLimit } from "@amqp/util";
 import type { StreamRequests } from "./stream-requests.ts";
 
-/** A subject needs up to a third of this while the server starts. The rest is for the gateway, and for the server's caches. */
+/**
+ * A subject needs up to a third of this while the server starts. The rest is for the gateway, and for the server's
+ * caches.
+ */
 const MEMORY_PER_SUBJECT_BYTES = 2_048;
 /** Publishers are unblocked below this part of the limit. */
 const RESUME_RATIO = 0.95;

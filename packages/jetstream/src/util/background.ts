@@ -1,8 +1,8 @@
 /**
  * Work that no client waits for, and whose failures would otherwise go unnoticed.
  *
- * One failure is normal during an election and is logged at debug level. From the second in a row, failures are counted for the
- * metrics and logged as a warning, at most once a minute for each reason.
+ * One failure is normal during an election and is logged at debug level. From the second in a row, failures are counted
+ * for the metrics and logged as a warning, at most once a minute for each reason.
  */
 
 import { type Backoff, retry } from "@amqp/util";
@@ -92,7 +92,9 @@ export interface RetriedTask extends Task, Backoff {
   readonly signal?: AbortSignal;
 }
 
-/** Repeats `attempt` until it succeeds, and resolves to its result; to undefined if the task was ended. Never rejects. */
+/**
+ * Repeats `attempt` until it succeeds, and resolves to its result; to undefined if the task was ended. Never rejects.
+ */
 export async function untilDone<T>(task: RetriedTask, attempt: () => Promise<T>): Promise<T | undefined> {
   const status = new TaskStatus(task);
   const isWanted = (): boolean => task.signal?.aborted !== true && task.isWanted?.() !== false;

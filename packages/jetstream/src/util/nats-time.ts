@@ -1,6 +1,7 @@
 /**
- * The clocks of the NATS servers, as this process follows them. NATS stamps the messages and releases the delayed ones, so every time that
- * is compared with a timestamp or stored comes from here. Durations use `performance.now()`; only tokens and certificates use the wall clock.
+ * The clocks of the NATS servers, as this process follows them. NATS stamps the messages and releases the delayed ones,
+ * so every time that is compared with a timestamp or stored comes from here. Durations use `performance.now()`; only
+ * tokens and certificates use the wall clock.
  */
 
 /** The part of an answer about a stream that has the time of the stream's leader. */
@@ -28,7 +29,10 @@ const servers: Map<string, ServerClock> = new Map();
 /** Until NATS has answered, its clock is assumed to be this machine's. */
 let slowestOffsetMs: number = performance.timeOrigin;
 
-/** Milliseconds since the epoch by the slowest server, so that nothing is due early. A stored message is judged by its {@link StreamClock}. */
+/**
+ * Milliseconds since the epoch by the slowest server, so that nothing is due early. A stored message is judged by its
+ * {@link StreamClock}.
+ */
 export function natsNow(): number {
   return toNatsTime(performance.now());
 }
@@ -39,8 +43,8 @@ export function toNatsTime(monotonicMs: number): number {
 }
 
 /**
- * Corrects a remembered time if the clock has stepped since. `converted` is the same instant, converted from the monotonic clock just now.
- * That value jitters, so it would change the order of close instants.
+ * Corrects a remembered time if the clock has stepped since. `converted` is the same instant, converted from the
+ * monotonic clock just now. That value jitters, so it would change the order of close instants.
  */
 export function afterSteps(remembered: number, converted: number): number {
   return Math.abs(converted - remembered) < MIN_STEP_MS ? remembered : converted;
@@ -53,8 +57,8 @@ export function serverTimes(): ReadonlyMap<string, number> {
 }
 
 /**
- * Takes an answer that has just arrived, to a request that was sent at `sentAt` by the monotonic clock. An offset that contradicts
- * it is replaced by the lowest possible one, so that nothing expires early.
+ * Takes an answer that has just arrived, to a request that was sent at `sentAt` by the monotonic clock. An offset that
+ * contradicts it is replaced by the lowest possible one, so that nothing expires early.
  */
 export function heardNatsTime(answer: Stamped, sentAt: number): void {
   const name = serverOf(answer);
@@ -102,8 +106,8 @@ export class StreamClock {
   }
 
   /**
-   * Goes back to a message's time if the message was stored after the latest answer, but stamped before it. Then the leader's clock was
-   * set back, or a slower server leads, and the message would look older than it is.
+   * Goes back to a message's time if the message was stored after the latest answer, but stamped before it. Then the
+   * leader's clock was set back, or a slower server leads, and the message would look older than it is.
    */
   sawMessage({ sequence, time }: { readonly sequence: number; readonly time: number }): void {
     if (sequence <= this.#end.sequence || time >= this.#end.time - MAX_STORE_DELAY_MS) return;

@@ -1,10 +1,11 @@
 /**
- * Checks whether the writes gathered in a tick of the event loop may still be sent when the tick ends. It lets the outbox of a
- * client's connection, and the NATS connection that carries acknowledgements, gather writes without knowing about leases.
+ * Checks whether the writes gathered in a tick of the event loop may still be sent when the tick ends. It lets the
+ * outbox of a client's connection, and the NATS connection that carries acknowledgements, gather writes without knowing
+ * about leases.
  *
  * A gateway checks its lease for each message, but writes at the end of the tick. A process that is stopped in between
- * (SIGSTOP, a long garbage collection) would deliver and acknowledge messages that another gateway has meanwhile requeued
- * and given to other clients (measured: up to 296 deliveries, in one of ten stops under load).
+ * (SIGSTOP, a long garbage collection) would deliver and acknowledge messages that another gateway has meanwhile
+ * requeued and given to other clients (measured: up to 296 deliveries, in one of ten stops under load).
  */
 
 export class WriteGuard {
@@ -14,8 +15,8 @@ export class WriteGuard {
   #requiresLease: boolean = false;
 
   /**
-   * `holdsLease`: by this process's own clock, as of this tick. `graceMs`: how long after {@link begin} the lease is not
-   * checked again; the check that allowed a write may be a little older.
+   * `holdsLease`: by this process's own clock, as of this tick. `graceMs`: how long after {@link begin} the lease is
+   * not checked again; the check that allowed a write may be a little older.
    */
   constructor(holdsLease: () => boolean, graceMs: number = 0) {
     this.#holdsLease = holdsLease;

@@ -1,6 +1,6 @@
 /**
- * The handshake from the protocol header to connection.open-ok (AMQP 4.2.2, class 10), under the deadline and limits for an
- * unauthenticated client.
+ * The handshake from the protocol header to connection.open-ok (AMQP 4.2.2, class 10), under the deadline and limits
+ * for an unauthenticated client.
  *
  *   header ─► starting ─► authenticating ─► tuning ─► opening ─► (entering) ─► over
  *
@@ -66,8 +66,8 @@ const CAPABILITIES = [
 const PROFILE_CAPABILITIES = [...CAPABILITIES, "exchange_exchange_bindings", "consumer_priorities", "direct_reply_to"];
 
 /**
- * With this product name the server also reports a RabbitMQ version. kombu, and so Celery, limits a consumer by `basic.qos` with
- * `global` only on RabbitMQ 3.3 or later, whose meaning of that flag this server shares.
+ * With this product name the server also reports a RabbitMQ version. kombu, and so Celery, limits a consumer by
+ * `basic.qos` with `global` only on RabbitMQ 3.3 or later, whose meaning of that flag this server shares.
  */
 const RABBITMQ = "RabbitMQ";
 
@@ -237,7 +237,10 @@ export interface ClientProperties {
   readonly product: string;
   readonly consumerCancelNotify: boolean;
   readonly connectionBlocked: boolean;
-  /** The client understands connection.close as a refused login (RabbitMQ's extension). Others take it for a network failure. */
+  /**
+   * The client understands connection.close as a refused login (RabbitMQ's extension). Others take it for a network
+   * failure.
+   */
   readonly authenticationFailureClose: boolean;
 }
 
@@ -323,8 +326,8 @@ function utf8(value: string | Uint8Array): string {
 }
 
 /**
- * Whether tune-ok keeps within the offer (AMQP 1.4.2.6). A channel-max or frame-max of 0 means "no limit" and so is above any
- * offer; any heartbeat is accepted, as RabbitMQ does.
+ * Whether tune-ok keeps within the offer (AMQP 1.4.2.6). A channel-max or frame-max of 0 means "no limit" and so is
+ * above any offer; any heartbeat is accepted, as RabbitMQ does.
  */
 function checkTuning(offer: Tuning, answer: Tuning): Refusal | undefined {
   const channelMax = checkMaximum("channel_max", offer.channelMax, answer.channelMax);

@@ -1,9 +1,9 @@
 /**
- * Heartbeats in both directions (AMQP 4.2.7): one is sent after half an interval without output, and a peer that sends nothing
- * for two intervals is dropped.
+ * Heartbeats in both directions (AMQP 4.2.7): one is sent after half an interval without output, and a peer that sends
+ * nothing for two intervals is dropped.
  *
- * While reading is paused, the peer does not count as unresponsive. If the pause is caused by unsent output, the peer must at
- * least have read some of it.
+ * While reading is paused, the peer does not count as unresponsive. If the pause is caused by unsent output, the peer
+ * must at least have read some of it.
  */
 import type { ReadPauses } from "../server/flow-control.ts";
 import type { Outbox } from "./outbox.ts";

@@ -1,6 +1,7 @@
 /**
- * A connection's output buffer. All output goes through it in call order and is written once per tick of the event loop, unless
- * it contains deliveries and this gateway has lost its lease. It also tracks the unsent bytes and the socket's credit.
+ * A connection's output buffer. All output goes through it in call order and is written once per tick of the event
+ * loop, unless it contains deliveries and this gateway has lost its lease. It also tracks the unsent bytes and the
+ * socket's credit.
  */
 
 import { type BodyPieces, type FieldsInput, type MethodName, NULL_SINK, type Shortstr, Writer } from "@amqp/codec";
@@ -59,7 +60,9 @@ export class Outbox {
     return this.unsent > this.#unsentMax;
   }
 
-  /** Counts output that a channel holds back. False if it should be written now, because the connection holds too much. */
+  /**
+   * Counts output that a channel holds back. False if it should be written now, because the connection holds too much.
+   */
   reserve(bytes: number): boolean {
     this.#reservedBytes.add(bytes);
     return this.unsent + this.#reservedBytes.value <= this.#unsentMax;

@@ -1,6 +1,6 @@
 /**
- * Converts a refusal into the fields of channel.close or connection.close: the reply code, the refused class and method, and a
- * text that starts with the code's name as in RabbitMQ (`NOT_FOUND - no queue 'q' in vhost '/'`).
+ * Converts a refusal into the fields of channel.close or connection.close: the reply code, the refused class and
+ * method, and a text that starts with the code's name as in RabbitMQ (`NOT_FOUND - no queue 'q' in vhost '/'`).
  */
 import { CodecError, METHODS, type MethodName, ReplyCode, truncateShortstr } from "@amqp/codec";
 import { type Refusal, textIn } from "@amqp/core/ports";

@@ -1,5 +1,5 @@
-// Describes an AMQP 1.0 connection for the management API. Sessions appear as channels, and links that receive from queues as
-// consumers.
+// Describes an AMQP 1.0 connection for the management API. Sessions appear as channels, and links that receive from
+// queues as consumers.
 
 import { typed } from "@amqp/codec10";
 import { type ConnectionDescription, type DescribedConnection, flowOf, readFlow, type Traffic } from "@amqp/core/ports";

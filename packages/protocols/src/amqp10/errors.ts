@@ -29,7 +29,10 @@ export function toError(refusal: Refusal, vhost: string = "/"): ErrorInput {
   return errorOf(BY_NAME[name] ?? BY_CODE.get(code) ?? ErrorCondition.INTERNAL_ERROR, textIn(refusal, vhost));
 }
 
-/** Whether the sender takes the outcome `rejected` (AMQP 3.5.3, 4.3). Most clients list no outcomes and take all of them. */
+/**
+ * Whether the sender takes the outcome `rejected` (AMQP 3.5.3, 4.3). Most clients list no outcomes and take all of
+ * them.
+ */
 export function mayReject({ settled, link }: IncomingDelivery): boolean {
   const outcomes = link.peer?.source?.outcomes ?? [];
   return !settled && (outcomes.length === 0 || outcomes.includes("amqp:rejected:list"));

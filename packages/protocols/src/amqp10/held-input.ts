@@ -1,4 +1,5 @@
-// Bounds the messages and requests that links have read and still hold, outside the window of a virtual host's publishes.
+// Bounds the messages and requests that links have read and still hold, outside the window of a virtual host's
+// publishes.
 
 import type { IncomingDelivery } from "@amqp/engine10";
 import { Count } from "@amqp/util";

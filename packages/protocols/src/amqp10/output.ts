@@ -1,5 +1,5 @@
-// Writes the engine's output once per turn of the event loop. Deliveries are written only while this gateway holds the lease
-// under which they were handed out. The number of unsent bytes sets the credit of the connection's consumers.
+// Writes the engine's output once per turn of the event loop. Deliveries are written only while this gateway holds the
+// lease under which they were handed out. The number of unsent bytes sets the credit of the connection's consumers.
 import type { Credit } from "@amqp/core/ports";
 import { DeliveryGate, type DeliveryGateOwner } from "../server/delivery-gate.ts";
 import { SocketCredit } from "../server/flow-control.ts";

@@ -96,14 +96,19 @@ export class Sasl {
     }
   }
 
-  /** Microsoft's SDKs, which name their framework, use ANONYMOUS too. Changes and limits of the user guest must not affect them. */
+  /**
+   * Microsoft's SDKs, which name their framework, use ANONYMOUS too. Changes and limits of the user guest must not
+   * affect them.
+   */
   mayBeGuest({ properties }: Open): boolean {
     const isAnonymous = this.mechanism === ANONYMOUS.mechanism && this.#login.isServiceBusOnly;
     return isAnonymous && this.#services.anonymousAsGuest === true && lookup(properties, "framework") === undefined;
   }
 }
 
-/** The login that a response carries; undefined for one that is malformed. The other mechanisms on offer name no user. */
+/**
+ * The login that a response carries; undefined for one that is malformed. The other mechanisms on offer name no user.
+ */
 function readCredentials(
   mechanism: string,
   response: Uint8Array | undefined,

@@ -22,8 +22,8 @@ interface StoppingConnection extends Pick<Transport, "remote"> {
 
 /**
  * Waits first for the client's jobs, which would otherwise be repeated or lost. Then the outcomes of its messages
- * and the answers to its requests are sent together with the close, so that it sends nothing after them: Microsoft's clients wait a minute for an outcome that
- * was lost with the connection, and then resend the message.
+ * and the answers to its requests are sent together with the close, so that it sends nothing after them: Microsoft's
+ * clients wait a minute for an outcome that was lost with the connection, and then resend the message.
  */
 export async function settle(
   engine: Engine,
@@ -41,7 +41,8 @@ export async function settle(
   else await awaitJobs({ remote, hasConsumers, areFinished });
   engine.stopReserving();
   nodes?.leave?.();
-  // Microsoft's SDKs end a link's session after the link, and that for JavaScript waits a minute if the close overtakes the answer.
+  // Microsoft's SDKs end a link's session after the link, and that for JavaScript waits a minute if the close overtakes
+  // the answer.
   const isEnding = ({ detached, unsettled, session }: Link): boolean =>
     detached && !session.ended && (unsettled > 0 || session.links.length === 0);
   await atMostUntil(SHUTDOWN_DETACH_TIMEOUT_MS, () => engine.closed || !senders.some(isEnding));

@@ -37,7 +37,10 @@ export function rulesFor(
   return durable && !exclusive && !autoDelete ? { profile, defaultQueueType } : { profile };
 }
 
-/** Whether the profile accepts an argument that does not apply. One with a remedy has an effect in RabbitMQ, and stays refused. */
+/**
+ * Whether the profile accepts an argument that does not apply. One with a remedy has an effect in RabbitMQ, and stays
+ * refused.
+ */
 function isIgnored(argument: string, { profile }: ArgumentRules): boolean {
   const row = findArgument(argument, profile);
   return serves(profile, "all-arguments") && (row === undefined || row.appliesTo !== undefined);
@@ -114,7 +117,9 @@ export interface ExchangeArguments {
   readonly faultIfNew?: ExchangeSpec["faultIfNew"];
 }
 
-/** The arguments of exchange.declare. A kind that is not implemented is refused before the arguments that go with it. */
+/**
+ * The arguments of exchange.declare. A kind that is not implemented is refused before the arguments that go with it.
+ */
 export function exchangeArguments(
   { name: exchange, kind }: Pick<ExchangeSpec, "name" | "kind">,
   table: FieldTable,

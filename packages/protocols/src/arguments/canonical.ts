@@ -5,8 +5,8 @@
 import type { FieldTable, FieldValue } from "@amqp/codec";
 
 /**
- * Sorted by name, the first of a repeated name, integers of every width alike; empty for an empty table. `ignored` arguments follow,
- * with a marker that excludes them from comparisons.
+ * Sorted by name, the first of a repeated name, integers of every width alike; empty for an empty table. `ignored`
+ * arguments follow, with a marker that excludes them from comparisons.
  */
 export function canonical(table: FieldTable, ignored: FieldTable = []): string {
   if (table.length + ignored.length === 0) return "";

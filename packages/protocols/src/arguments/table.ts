@@ -1,6 +1,7 @@
 /**
- * Every known argument of exchanges, consumers and queues; those that set a queue's settings come from their table. An `x-` argument that is not accepted here is refused by
- * name. The RabbitMQ profile accepts more, and stores unknown ones without effect, as RabbitMQ does.
+ * Every known argument of exchanges, consumers and queues; those that set a queue's settings come from their table. An
+ * `x-` argument that is not accepted here is refused by name. The RabbitMQ profile accepts more, and stores unknown
+ * ones without effect, as RabbitMQ does.
  */
 
 import type { FieldValue } from "@amqp/codec";
@@ -27,7 +28,9 @@ export interface ConsumerSettings {
   timeoutMs?: number;
 }
 
-/** Stores an argument's effect in `target`. For an invalid value, returns the detail of the error in RabbitMQ's words. */
+/**
+ * Stores an argument's effect in `target`. For an invalid value, returns the detail of the error in RabbitMQ's words.
+ */
 type Reader<Target, Context extends unknown[] = []> = (
   field: FieldValue,
   target: Target,
@@ -157,7 +160,9 @@ const STREAM_ONLY = /^x-(stream-.*|initial-cluster-size)$/;
 const SHARED_WITH_STREAMS = /^x-(queue-leader-locator|cancel-on-ha-failover)$/;
 const SETTINGS: ReadonlySet<string> = new Set(queueSettings().map(([, { key }]) => `x-${key}`));
 
-/** Why a queue of that type, or its consumer, cannot have this accepted argument. A setting's reader checks that itself. */
+/**
+ * Why a queue of that type, or its consumer, cannot have this accepted argument. A setting's reader checks that itself.
+ */
 export function typeFault(name: string, type: QueueType): string | undefined {
   if (SETTINGS.has(name)) return undefined;
   if (STREAM_ONLY.test(name)) return type === "stream" ? undefined : "only a stream queue has it";

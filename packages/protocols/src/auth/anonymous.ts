@@ -1,7 +1,7 @@
 /**
  * Logins without authentication: any user name and password are accepted, to the one flat namespace (HIP, Security
- * Considerations) and to every other virtual host that the operator allows. This is the default mode, which the gateway serves
- * only on loopback unless configured otherwise.
+ * Considerations) and to every other virtual host that the operator allows. This is the default mode, which the gateway
+ * serves only on loopback unless configured otherwise.
  */
 
 import type { FrontEnd, VirtualHost } from "@amqp/core/ports";

@@ -1,7 +1,7 @@
 /**
- * The authentication port: maps credentials to the virtual host that their user may use. Each mode in this folder implements it,
- * independently of the protocol, because the decision belongs to NATS or a token issuer (HIP, Security Considerations). A
- * connection reaches nothing but the virtual host that it is given.
+ * The authentication port: maps credentials to the virtual host that their user may use. Each mode in this folder
+ * implements it, independently of the protocol, because the decision belongs to NATS or a token issuer (HIP, Security
+ * Considerations). A connection reaches nothing but the virtual host that it is given.
  */
 import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
 import { isLocal } from "@amqp/util";
@@ -21,7 +21,10 @@ export interface Credentials {
   readonly isCertified?: true;
   /** Other spellings of that name. A stored user with one of them is preferred. */
   readonly aliases?: readonly string[];
-  /** A stored user is checked against the record that this gateway last saw, without NATS. Such a login may only read health. */
+  /**
+   * A stored user is checked against the record that this gateway last saw, without NATS. Such a login may only read
+   * health.
+   */
   readonly allowsStale?: boolean;
 }
 
@@ -44,13 +47,16 @@ export interface AuthenticatedUser {
   readonly user: string;
   /** Names of its virtual host, beside `/` and the empty one. */
   readonly vhosts: readonly string[];
-  /** A stored user. It must {@link enter} every virtual host, including `/`; until then `virtualHost` only reports health. */
+  /**
+   * A stored user. It must {@link enter} every virtual host, including `/`; until then `virtualHost` only reports
+   * health.
+   */
   readonly record?: User;
   /** Resolves to the reason when the user's rights are withdrawn. */
   readonly revoked?: Promise<string>;
   /**
-   * The same user in another virtual host, which is left separately; undefined: it may use none of that name. Rejects with
-   * `InvalidUser` if its rights there cannot be enforced.
+   * The same user in another virtual host, which is left separately; undefined: it may use none of that name. Rejects
+   * with `InvalidUser` if its rights there cannot be enforced.
    */
   enter?(vhost: string): AuthenticatedUser | undefined | Promise<AuthenticatedUser | undefined>;
   /** After a failed {@link enter}: whether the client may be told that this virtual host exists, but not for it. */
@@ -67,11 +73,14 @@ export interface AuthenticatedUser {
 export interface Authenticator {
   /** Accepts clients without an identity: SASL ANONYMOUS, or no SASL. */
   readonly acceptsAnonymous?: boolean;
-  /** Admits AMQP 1.0 clients without a login, to Service Bus entities only. Their connections are listed in this virtual host. */
+  /**
+   * Admits AMQP 1.0 clients without a login, to Service Bus entities only. Their connections are listed in this virtual
+   * host.
+   */
   readonly serviceBusHost?: VirtualHost;
   /**
-   * Accepts or refuses a login. It answers without a promise where it need not ask another system. A promise that rejects is a
-   * bug, or NATS that is unreachable, and refuses the login.
+   * Accepts or refuses a login. It answers without a promise where it need not ask another system. A promise that
+   * rejects is a bug, or NATS that is unreachable, and refuses the login.
    */
   authenticate(credentials: Credentials): AuthenticatedUser | LoginRefused | Promise<AuthenticatedUser | LoginRefused>;
   /** Registers a port, which is told whether any client can be served. */

@@ -1,4 +1,7 @@
-/** Sends requests to a token issuer or a trust store. Unlike `fetch`, it can trust the server's own CA. It follows no redirect. */
+/**
+ * Sends requests to a token issuer or a trust store. Unlike `fetch`, it can trust the server's own CA. It follows no
+ * redirect.
+ */
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";

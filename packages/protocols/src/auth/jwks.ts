@@ -1,6 +1,6 @@
 /**
- * An issuer's public keys: a JSON Web Key Set from a URL or a file. It is reloaded when it is old, or when a token names an
- * unknown key (rotation).
+ * An issuer's public keys: a JSON Web Key Set from a URL or a file. It is reloaded when it is old, or when a token
+ * names an unknown key (rotation).
  */
 import { readFile, stat } from "node:fs/promises";
 import type { Log } from "@amqp/core/ports";

@@ -1,9 +1,10 @@
 /**
- * Logins by token: the password is a JSON Web Token of an OpenID Connect issuer, its organisation is the virtual host, its
- * subject the user (HIP, Security Considerations, option 2). The user name that a client sends beside it means nothing.
+ * Logins by token: the password is a JSON Web Token of an OpenID Connect issuer, its organisation is the virtual host,
+ * its subject the user (HIP, Security Considerations, option 2). The user name that a client sends beside it means
+ * nothing.
  *
- * `jose` checks signature, algorithm, issuer, audience and times. All connections of an organisation share one virtual host.
- * Nothing of a token is logged except the names of its claims.
+ * `jose` checks signature, algorithm, issuer, audience and times. All connections of an organisation share one virtual
+ * host. Nothing of a token is logged except the names of its claims.
  */
 
 import { type Health, type TenantScope, toTenantScope } from "@amqp/core";
@@ -25,8 +26,8 @@ export interface TokenRules {
 }
 
 /**
- * The algorithms that may be allowed: asymmetric ones only. With a shared secret whoever can check a token can make one,
- * and a public key taken for such a secret accepts any token.
+ * The algorithms that may be allowed: asymmetric ones only. With a shared secret whoever can check a token can make
+ * one, and a public key taken for such a secret accepts any token.
  */
 export const ALGORITHMS = [
   "RS256",
@@ -61,8 +62,8 @@ type Checks = { readonly [Rule in Exclude<keyof TokenRules, "orgClaim">]?: Token
 };
 
 /**
- * Checks signature, algorithm, issuer, audience and times of a token. Resolves to its claims, or to why it is refused; rejects
- * where that is a bug.
+ * Checks signature, algorithm, issuer, audience and times of a token. Resolves to its claims, or to why it is refused;
+ * rejects where that is a bug.
  */
 export async function verify(
   token: string,

@@ -1,4 +1,7 @@
-/** Keeps some users on this machine, as RabbitMQ's `loopback_users` does. Every protocol and the HTTP API log in through it. */
+/**
+ * Keeps some users on this machine, as RabbitMQ's `loopback_users` does. Every protocol and the HTTP API log in through
+ * it.
+ */
 import {
   type AuthenticatedUser,
   type Authenticator,

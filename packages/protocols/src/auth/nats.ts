@@ -1,6 +1,6 @@
 /**
- * Logins by the users of NATS: a client's credentials are those of its own connections to NATS, and the account that they
- * belong to is its virtual host (HIP, Security Considerations).
+ * Logins by the users of NATS: a client's credentials are those of its own connections to NATS, and the account that
+ * they belong to is its virtual host (HIP, Security Considerations).
  *
  * The account is verified by a secret message from inside it. All connections with one login share a virtual host.
  */
@@ -164,8 +164,9 @@ export class NatsAuthenticator implements Authenticator {
   }
 
   /**
-   * Finds a connection's account. Another client that subscribes to the request's subject in the same account could answer too.
-   * So all answers must agree, and the account is proved by a secret that only a connection inside it can have sent.
+   * Finds a connection's account. Another client that subscribes to the request's subject in the same account could
+   * answer too. So all answers must agree, and the account is proved by a secret that only a connection inside it can
+   * have sent.
    */
   async #accountOf(pair: NatsPair): Promise<Account & { readonly name: string }> {
     const connection = pair.publishing;
@@ -204,7 +205,10 @@ async function avoidCutOffServer(connection: NatsConnection): Promise<void> {
   await connection.flush();
 }
 
-/** A proof between two servers may have failed in a partition that is not detected yet. Waits for the detection and repeats it. */
+/**
+ * A proof between two servers may have failed in a partition that is not detected yet. Waits for the detection and
+ * repeats it.
+ */
 async function isInAfterMove(inside: NatsConnection, { publishing, delivering }: NatsPair): Promise<boolean> {
   if (inside.info?.server_id === publishing.info?.server_id) return false;
   await atMostUntil(2 * REQUEST_TIMEOUT_MS, () => PeerWatch.isCutOff(publishing));
@@ -213,8 +217,9 @@ async function isInAfterMove(inside: NatsConnection, { publishing, delivering }:
 }
 
 /**
- * Whether two connections are in the same account: a message that one publishes to a secret subject reaches the other. The
- * publish is repeated, because in a cluster the publisher's server drops it until it has learned of the subscription.
+ * Whether two connections are in the same account: a message that one publishes to a secret subject reaches the other.
+ * The publish is repeated, because in a cluster the publisher's server drops it until it has learned of the
+ * subscription.
  */
 async function isIn(inside: NatsConnection, connection: NatsConnection): Promise<boolean> {
   const inbox = createInbox();

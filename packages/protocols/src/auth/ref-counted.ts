@@ -1,6 +1,6 @@
 /**
- * Resources that connections share by key, such as a tenant's virtual host or a login's NATS connections. A resource is opened
- * for its first user and closed some time after its last.
+ * Resources that connections share by key, such as a tenant's virtual host or a login's NATS connections. A resource is
+ * opened for its first user and closed some time after its last.
  *
  *   opening ──► open, in use ⇄ open, unused ── a while, and nothing would be lost ──► closing ──► (none)
  *      └─ it cannot be opened: all who wait for it are refused, and the next one tries again

@@ -1,6 +1,6 @@
 /**
- * The signing keys that the operator has configured, by their ids. A token with an HMAC signature is checked only against a
- * shared secret among them: never against a public key, and never against a key that an issuer serves.
+ * The signing keys that the operator has configured, by their ids. A token with an HMAC signature is checked only
+ * against a shared secret among them: never against a public key, and never against a key that an issuer serves.
  */
 import { createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -16,7 +16,10 @@ export function isSharedSecret(key: SigningKey): boolean {
   return typeof key !== "string" && key.kty === "oct";
 }
 
-/** Adds these keys to an issuer's. `defaultId` stands for a token without an id. Rejects with a remedy if a key cannot be read. */
+/**
+ * Adds these keys to an issuer's. `defaultId` stands for a token without an id. Rejects with a remedy if a key cannot
+ * be read.
+ */
 export async function withSigningKeys(
   others: JWTVerifyGetKey | undefined,
   configured: Readonly<Record<string, SigningKey>>,

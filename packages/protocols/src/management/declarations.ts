@@ -22,7 +22,10 @@ export interface ExchangeDeclaration {
   readonly autoDelete?: boolean;
   readonly internal?: boolean;
   readonly arguments?: JsonObject;
-  /** Arguments that apply though they are not declared, as a policy of RabbitMQ does: a client's declaration need not have them. */
+  /**
+   * Arguments that apply though they are not declared, as a policy of RabbitMQ does: a client's declaration need not
+   * have them.
+   */
   readonly policy?: JsonObject;
 }
 

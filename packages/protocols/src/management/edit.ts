@@ -1,4 +1,7 @@
-/** Applies an operator's edit to a message of an AMQP queue. The edit names its 0-9-1 form, and the message keeps its format. */
+/**
+ * Applies an operator's edit to a message of an AMQP queue. The edit names its 0-9-1 form, and the message keeps its
+ * format.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { decodeProperties, encodeProperties, getField } from "@amqp/codec";
 import { type Entries, lookup, type Message, textOf, type Value } from "@amqp/codec10";

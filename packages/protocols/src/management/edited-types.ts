@@ -1,6 +1,6 @@
 /**
- * Restores the types of an edited header at any depth. An edit is JSON, which has fewer types than the message: a value that is
- * as it was shown stays as it is, and a changed number takes the type of the one that it replaces, if it fits.
+ * Restores the types of an edited header at any depth. An edit is JSON, which has fewer types than the message: a value
+ * that is as it was shown stays as it is, and a changed number takes the type of the one that it replaces, if it fits.
  */
 import type { FieldValue } from "@amqp/codec";
 import {
@@ -38,7 +38,9 @@ export function fieldLike(replaced: FieldValue | undefined, json: unknown, field
   return inTypeOf(replaced, json) ?? field;
 }
 
-/** For AMQP 1.0. `value` is converted from the result of {@link fieldLike}, so it lacks only the types that 0-9-1 lacks. */
+/**
+ * For AMQP 1.0. `value` is converted from the result of {@link fieldLike}, so it lacks only the types that 0-9-1 lacks.
+ */
 export function valueLike(replaced: Value | undefined, value: Value): Value {
   if (replaced === undefined) return value;
   if (shownValue(replaced) === shownValue(value) && toField(replaced).type === toField(value).type) return replaced;

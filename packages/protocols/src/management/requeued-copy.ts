@@ -1,6 +1,6 @@
 /**
- * The copy that replaces a message in another broker's queue before a delivery limit drops it. The copy goes through the default
- * exchange under another login, so one header keeps the original address, `user-id` and `CC`.
+ * The copy that replaces a message in another broker's queue before a delivery limit drops it. The copy goes through
+ * the default exchange under another login, so one header keeps the original address, `user-id` and `CC`.
  */
 import { decodeProperties, encodeProperties, type FieldTable, getField, peekProperty } from "@amqp/codec";
 import type { OutgoingMessage, RelayedMessage } from "./relay.ts";
@@ -26,8 +26,8 @@ export function toRequeuedCopy(
 }
 
 /**
- * Gives a copy its original address again, and returns other messages as they are. `user-id` stays in the header: no broker has
- * verified it there.
+ * Gives a copy its original address again, and returns other messages as they are. `user-id` stays in the header: no
+ * broker has verified it there.
  */
 export function fromRequeuedCopy(message: RelayedMessage): RelayedMessage {
   const origin =

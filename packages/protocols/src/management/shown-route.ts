@@ -1,6 +1,9 @@
 import { isRefusal, type Published, type Route, type VirtualHost } from "@amqp/core/ports";
 
-/** The route that consumers see of a message that is moved by the route `taken`. Its key stays even if its exchange is gone. */
+/**
+ * The route that consumers see of a message that is moved by the route `taken`. Its key stays even if its exchange is
+ * gone.
+ */
 export function shownRoute(
   virtualHost: VirtualHost,
   { exchange, routingKey }: Pick<Published, "exchange" | "routingKey">,

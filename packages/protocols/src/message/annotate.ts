@@ -63,7 +63,10 @@ function withOffset(message: Stored, offset: bigint): Properties | undefined {
   return annotate(message, fields({ "x-stream-offset": typed("long", offset) }));
 }
 
-/** See `PropertyCodec.offsetWriter`. Messages with equal properties share one encoding, in which only the offset is replaced. */
+/**
+ * See `PropertyCodec.offsetWriter`. Messages with equal properties share one encoding, in which only the offset is
+ * replaced.
+ */
 export function offsetWriter(): ReturnType<NonNullable<PropertyCodec["offsetWriter"]>> {
   let latest: (Omit<Stored, "body"> & { readonly template: Buffer; readonly at: number }) | undefined;
   return (message, offset) => {

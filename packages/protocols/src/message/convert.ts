@@ -1,7 +1,7 @@
 // One message in both protocols: AMQP 0-9-1's properties and body as an AMQP 1.0 message, and back.
-// A message stays as it was published until a client of the other protocol reads it; then it is converted here, as RabbitMQ 4
-// does. PROPERTY_ROWS and VALUE_TYPES apply in both directions, so a field with an equivalent survives a round trip.
-// Other fields are dropped: docs/users/amqp10.md lists them.
+// A message stays as it was published until a client of the other protocol reads it; then it is converted here, as
+// RabbitMQ 4 does. PROPERTY_ROWS and VALUE_TYPES apply in both directions, so a field with an equivalent survives a
+// round trip. Other fields are dropped: docs/users/amqp10.md lists them.
 import {
   decodeProperties,
   encodeProperties,
@@ -46,7 +46,10 @@ export const ROUTING_KEY = "x-routing-key";
 export const COPIES = "x-cc";
 /** The annotation for `type`, beside the subject. */
 const BASIC_TYPE = "x-basic-type";
-/** Application properties hold no lists and maps (AMQP 3.2.5): such headers become annotations, percent-encoded behind it. */
+/**
+ * Application properties hold no lists and maps (AMQP 3.2.5): such headers become annotations, percent-encoded behind
+ * it.
+ */
 const NESTED_HEADER_PREFIX = "x-opt-header-";
 /** Headers that keep an id which a short string cannot. */
 const ID_HEADERS = [
@@ -341,7 +344,9 @@ export function toAmqp091(stored: StoredMessage): Content {
   return { properties: encodeProperties(properties as PropertiesInput), body };
 }
 
-/** A message of AMQP 1.0 whose annotations are read and written as headers of AMQP 0-9-1; all the rest stays as it is. */
+/**
+ * A message of AMQP 1.0 whose annotations are read and written as headers of AMQP 0-9-1; all the rest stays as it is.
+ */
 export interface Annotated {
   readonly headers: FieldTable;
   /** Time to live, in milliseconds. */
@@ -387,7 +392,10 @@ function fromTypedId(id: MessageId): FieldValue | undefined {
   return id.type === "ulong" ? { type: "int64", value: BigInt.asIntN(64, id.value) } : undefined;
 }
 
-/** The id that such a header keeps. Undefined where the property says something else: applications have headers of these names too. */
+/**
+ * The id that such a header keeps. Undefined where the property says something else: applications have headers of these
+ * names too.
+ */
 function toTypedId(field: FieldValue, property: string | undefined): MessageId | undefined {
   const id = readTypedId(field);
   return id !== undefined && fromId(id) === property ? id : undefined;

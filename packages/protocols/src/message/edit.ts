@@ -1,4 +1,7 @@
-/** An operator's changes to a message, and how they apply to an AMQP 1.0 message. What is not named keeps its value and type. */
+/**
+ * An operator's changes to a message, and how they apply to an AMQP 1.0 message. What is not named keeps its value and
+ * type.
+ */
 import { isUtf8 } from "node:buffer";
 import { isDeepStrictEqual } from "node:util";
 import type { FieldType, FieldValue } from "@amqp/codec";
@@ -117,7 +120,10 @@ function bodyLike(original: Message, bytes: Uint8Array): Message {
   return encode({ body: value instanceof Uint8Array ? { type: "amqp-value", value: bytes } : bytes });
 }
 
-/** Decodes the body sections of an AMQP 1.0 message. Undefined unless the bytes are an encoded body, with at most a footer. */
+/**
+ * Decodes the body sections of an AMQP 1.0 message. Undefined unless the bytes are an encoded body, with at most a
+ * footer.
+ */
 function readBody(bytes: Uint8Array): Message | undefined {
   try {
     const message = new Message(bytes);

@@ -6,8 +6,8 @@ const MAX_EXPIRATION_MS = 315_360_000_000;
 const INTEGER = /^([+-]?\d+)(.*)$/su;
 
 /**
- * The refusal of an `expiration` that is not a number of milliseconds from 0 to ten years, in RabbitMQ's reading of it: a
- * leading `+` and leading zeros are accepted.
+ * The refusal of an `expiration` that is not a number of milliseconds from 0 to ten years, in RabbitMQ's reading of it:
+ * a leading `+` and leading zeros are accepted.
  */
 export function checkExpiration(wanted: string): Refusal | undefined {
   const parts = INTEGER.exec(wanted);
@@ -20,7 +20,10 @@ export function checkExpiration(wanted: string): Refusal | undefined {
   return undefined;
 }
 
-/** The `expiration` in milliseconds; undefined if it is missing, or invalid (which only a native NATS publisher can write). */
+/**
+ * The `expiration` in milliseconds; undefined if it is missing, or invalid (which only a native NATS publisher can
+ * write).
+ */
 export function expirationOf(properties: Uint8Array): number | undefined {
   let wanted: string | undefined;
   try {

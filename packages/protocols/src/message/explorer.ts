@@ -1,4 +1,6 @@
-/** The port for browsing and moving the messages of a queue, and what its AMQP and Service Bus implementations share. */
+/**
+ * The port for browsing and moving the messages of a queue, and what its AMQP and Service Bus implementations share.
+ */
 import type { MessageEdit } from "./edit.ts";
 import type { JsonObject } from "./json.ts";
 
@@ -80,7 +82,9 @@ export interface MoveOptions {
 export interface QueueExplorer {
   /** The messages in delivery order, read in batches. Those that cannot match the selection may be left out. */
   scan(selection?: MessageSelection & { readonly withExpired?: boolean }): AsyncIterable<BrowsedMessage>;
-  /** Moves the selected messages that are in the queue at the start. A message is removed only after its copy is stored. */
+  /**
+   * Moves the selected messages that are in the queue at the start. A message is removed only after its copy is stored.
+   */
   move(selection: MessageSelection, target: MoveTarget, options?: MoveOptions): Promise<MoveProgress>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Gives the integers in a message's headers the type tags that RabbitMQ's clients read. The specification's `L` and `U` have the
- * same bytes as `l` and `s`, so only a tag changes. RabbitMQ itself delivers `L` as `l`, and refuses `U`.
+ * Gives the integers in a message's headers the type tags that RabbitMQ's clients read. The specification's `L` and `U`
+ * have the same bytes as `l` and `s`, so only a tag changes. RabbitMQ itself delivers `L` as `l`, and refuses `U`.
  */
 
 const code = (tag: string): number => tag.charCodeAt(0);

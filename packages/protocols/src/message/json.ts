@@ -1,7 +1,8 @@
 /**
  * Converts clients' field tables to JSON for display. The codec's `fromPlain` is the inverse.
  *
- * JSON has fewer types: widths of numbers are lost, and octets that are no text become base64, as in RabbitMQ's HTTP API.
+ * JSON has fewer types: widths of numbers are lost, and octets that are no text become base64, as in RabbitMQ's HTTP
+ * API.
  */
 import { type FieldTable, type PlainTable, type PlainValue, toPlain } from "@amqp/codec";
 

@@ -1,4 +1,6 @@
-/** The annotations that RabbitMQ adds to each AMQP 1.0 delivery: its route, its further routing keys, and its deaths. */
+/**
+ * The annotations that RabbitMQ adds to each AMQP 1.0 delivery: its route, its further routing keys, and its deaths.
+ */
 import { type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import { arrayOf, type Entries, fields, lookup, symbol, textOf, typed, type Value } from "@amqp/codec10";
 import type { Delivery } from "@amqp/core/ports";
@@ -19,7 +21,10 @@ export function withRabbitMqAnnotations(own: Entries, delivery: Delivery): Entri
   return [...own.filter(([name]) => !names.has(textOf(name))), ...added];
 }
 
-/** `x-death` has only the second of each first death. The latest death of all is the time at which the letter was stored. */
+/**
+ * `x-death` has only the second of each first death. The latest death of all is the time at which the letter was
+ * stored.
+ */
 function toDeaths(history: FieldValue, storedAt: number): readonly Entries[] {
   const tables =
     history.type === "array" ? history.value.flatMap((each) => (each.type === "table" ? [each.value] : [])) : [];

@@ -13,7 +13,8 @@ export interface ReadableBody {
 
 /**
  * Decodes a compressed or binary body of a known format for display.
- * Undefined for any other body, and for one above `maxBytes`. The first bytes decide, since publishers often name no encoding.
+ * Undefined for any other body, and for one above `maxBytes`. The first bytes decide, since publishers often name no
+ * encoding.
  */
 export function toReadable(body: Uint8Array, maxBytes: number): ReadableBody | undefined {
   const [first] = body;

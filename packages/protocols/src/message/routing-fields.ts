@@ -1,4 +1,7 @@
-/** The headers and properties by which exchanges route. An AMQP 1.0 message is read as an AMQP 0-9-1 consumer would receive it. */
+/**
+ * The headers and properties by which exchanges route. An AMQP 1.0 message is read as an AMQP 0-9-1 consumer would
+ * receive it.
+ */
 import { decodeProperties, getField, type Properties } from "@amqp/codec";
 import type { MessageContent, RoutingFields } from "@amqp/core/ports";
 import { canonicalValue } from "../arguments/canonical.ts";

@@ -1,8 +1,9 @@
-// How an AMQP 1.0 message is stored: its bytes are split into a head, kept in the header `Amqp10-Head`, and the payload. Together
-// they are the published message byte for byte, except for the delivery-annotations, which belong to the broker.
+// How an AMQP 1.0 message is stored: its bytes are split into a head, kept in the header `Amqp10-Head`, and the
+// payload. Together they are the published message byte for byte, except for the delivery-annotations, which belong to
+// the broker.
 //
-// The split is where the content of a single data section or a string begins, so that a NATS client reads just that content. Any
-// other body becomes the payload with its encoding.
+// The split is where the content of a single data section or a string begins, so that a NATS client reads just that
+// content. Any other body becomes the payload with its encoding.
 import {
   type Described,
   decodeValue,
@@ -116,7 +117,9 @@ export function openStored(stored: StoredMessage): OpenedMessage | undefined {
   return { front, rest: [message.slice("body", "footer")] };
 }
 
-/** The offset in `head` of a body section whose `length` bytes of content are the payload; undefined if there is none. */
+/**
+ * The offset in `head` of a body section whose `length` bytes of content are the payload; undefined if there is none.
+ */
 function startOfBody(head: Uint8Array, length: number): number | undefined {
   const short = head.length - DESCRIPTOR_BYTES - 2;
   const long = head.length - DESCRIPTOR_BYTES - 5;

@@ -64,7 +64,10 @@ export const toDeadLetter: PropertyCodec["toDeadLetter"] = (message, death, isRe
   return { ...letter, properties: isBareEnough ? bare : withHeaders(() => false, []), isShortened: true };
 };
 
-/** The properties of a dead letter that an operator moves: like a rejection, the move lets it pass its earlier queues again. */
+/**
+ * The properties of a dead letter that an operator moves: like a rejection, the move lets it pass its earlier queues
+ * again.
+ */
 export function asMoved(letter: Pick<DeadLetter, "properties" | "format" | "body">): Properties {
   return open(letter).withHeaders((name) => name !== SINCE_MOVE_HEADER, sinceMoveHeader(0));
 }

@@ -1,9 +1,9 @@
 /**
  * Checks and counts every publish: the rights, the size, the user id, the expiration and further routing keys.
  *
- * `prepare` applies all rules to a whole message. The two AMQP front ends call the same steps one by one, because they cache routes,
- * and because AMQP 0-9-1 refuses a size before it has the body. Those steps allocate nothing for an ordinary message.
- * Dead letters and retries are routed inside the core, and are not checked again.
+ * `prepare` applies all rules to a whole message. The two AMQP front ends call the same steps one by one, because they
+ * cache routes, and because AMQP 0-9-1 refuses a size before it has the body. Those steps allocate nothing for an
+ * ordinary message. Dead letters and retries are routed inside the core, and are not checked again.
  */
 import { peekProperty } from "@amqp/codec";
 import {
@@ -27,17 +27,26 @@ import { toName } from "@amqp/translator";
 import { checkExpiration } from "../message/expiration.ts";
 import { type RoutingHeaders, readRoutingHeaders } from "./routing-headers.ts";
 
-/** Every source needs the right to publish on its route, and a size that NATS can store. The other rules depend on the source. */
+/**
+ * Every source needs the right to publish on its route, and a size that NATS can store. The other rules depend on the
+ * source.
+ */
 interface Rules {
   readonly appliesPortLimit: boolean;
   /** Whether the user id and the expiration are checked. */
   readonly checksProperties: boolean;
-  /** `all` refuses a message with a malformed or forbidden key. `usable` skips that key, because a refusal would block a shovel. */
+  /**
+   * `all` refuses a message with a malformed or forbidden key. `usable` skips that key, because a refusal would block a
+   * shovel.
+   */
   readonly furtherKeys: "all" | "usable" | "none";
   readonly isCounted: boolean;
 }
 
-/** A stored message was routed and counted when it was published. Its properties are new here only after a migration or an edit. */
+/**
+ * A stored message was routed and counted when it was published. Its properties are new here only after a migration or
+ * an edit.
+ */
 const RULES: Readonly<Record<PublishSource, Rules>> = {
   client: { appliesPortLimit: true, checksProperties: true, furtherKeys: "all", isCounted: true },
   shovel: { appliesPortLimit: false, checksProperties: true, furtherKeys: "usable", isCounted: true },
@@ -152,7 +161,10 @@ export class PublishGate {
     return checkExpiration(peekProperty(properties, "expiration") ?? "");
   }
 
-  /** Checks properties of AMQP 0-9-1 as the source requires, and returns their further keys. Undefined for most messages. */
+  /**
+   * Checks properties of AMQP 0-9-1 as the source requires, and returns their further keys. Undefined for most
+   * messages.
+   */
   readProperties(properties: Uint8Array): RoutingHeaders | Refusal | undefined {
     const { checksProperties, furtherKeys } = this.#rules;
     const refusal = checksProperties ? this.checkProperties(properties) : undefined;
@@ -161,7 +173,9 @@ export class PublishGate {
     return furtherKeys === "usable" && isRefusal(headers) ? undefined : headers;
   }
 
-  /** Counts and stores a checked message with one route. A dropped one is stored too, because NATS clients may read it. */
+  /**
+   * Counts and stores a checked message with one route. A dropped one is stored too, because NATS clients may read it.
+   */
   publish(
     fate: Exclude<Fate, "returned">,
     route: Route,
@@ -192,7 +206,10 @@ export class PublishGate {
     return { ...message, committed: (fate) => this.count(fate, route, properties, format) };
   }
 
-  /** Counts a message for its exchange, channel and client. A front end calls it only for a message that it does not store. */
+  /**
+   * Counts a message for its exchange, channel and client. A front end calls it only for a message that it does not
+   * store.
+   */
   count(fate: Fate, route: Route, properties: Uint8Array, format?: MessageFormat): void {
     if (!this.#rules.isCounted) return;
     const client = this.#client;
@@ -212,8 +229,8 @@ export class PublishGate {
 }
 
 /**
- * Stores prepared messages that no transaction can take, such as those for stream queues. Calls `stored` with the index of each,
- * and resolves to the first failure.
+ * Stores prepared messages that no transaction can take, such as those for stream queues. Calls `stored` with the index
+ * of each, and resolves to the first failure.
  */
 export async function storeSeparately(
   virtualHost: VirtualHost,

@@ -1,6 +1,7 @@
 /**
- * Admits the clients of a virtual host to its topology only as fast as their declarations are served. After a restart thousands
- * declare at once. Sent together, their requests would time out in NATS's queue, and delay those of every other client.
+ * Admits the clients of a virtual host to its topology only as fast as their declarations are served. After a restart
+ * thousands declare at once. Sent together, their requests would time out in NATS's queue, and delay those of every
+ * other client.
  *
  * Clients that have been admitted go first, so that each finishes its setup instead of all finishing at the end.
  */
@@ -9,7 +10,9 @@ import { Fifo } from "@amqp/util";
 const MAX_RUNNING = 32;
 /** Every so many turns go to a new client, even if admitted ones wait. */
 const NEW_CLIENT_INTERVAL = 8;
-/** If nothing succeeds for so long, NATS is unavailable rather than busy. Waiting requests then run, to fail together. */
+/**
+ * If nothing succeeds for so long, NATS is unavailable rather than busy. Waiting requests then run, to fail together.
+ */
 const STALL_TIMEOUT_MS = 10_000;
 
 /** The lines in use, by the name of the virtual host. */

@@ -1,7 +1,10 @@
 /** The name of the user that a client's certificate stands for, spelled as RabbitMQ spells it. */
 import type { X509Certificate } from "node:crypto";
 
-/** Which part of a certificate names the user. An alternative name is chosen by its type and its place among those, from 0. */
+/**
+ * Which part of a certificate names the user. An alternative name is chosen by its type and its place among those, from
+ * 0.
+ */
 export type CertificateLogin =
   | { readonly from: "subject" | "common-name" }
   | { readonly from: "dns" | "email" | "uri"; readonly index: number };
@@ -13,7 +16,10 @@ const NAMED =
   );
 const ALTERNATIVE_NAME = /(?:^|, )([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
 
-/** Each spelling under which the certificate's user may be stored. The first one that exists counts; the last is RabbitMQ's. */
+/**
+ * Each spelling under which the certificate's user may be stored. The first one that exists counts; the last is
+ * RabbitMQ's.
+ */
 export function namesIn(certificate: X509Certificate, login: CertificateLogin): readonly string[] {
   if (login.from !== "subject") return [nameIn(certificate, login) ?? []].flat();
   const names = [
@@ -49,7 +55,9 @@ function nameIn(certificate: X509Certificate, login: CertificateLogin): string |
   return [certificate.toLegacyObject().subject?.CN ?? []].flat().join(",") || undefined;
 }
 
-/** Node.js has escaped the values as RFC 4514 asks, and written one relative name on each line, the most general first. */
+/**
+ * Node.js has escaped the values as RFC 4514 asks, and written one relative name on each line, the most general first.
+ */
 function spell(name: string | undefined, write: (type: string, value: string) => string): string {
   const spellPair = (pair: string): string =>
     pair.replace(/^([^=]+)=(.*)/s, (_, type: string, value: string) =>

@@ -3,7 +3,8 @@
  *
  *   accepted ── opened ──► open ── closed        too many handshakes: the oldest one is dropped
  *
- * The statistics have no port of their own (HIP §7): they are logged, and the program that runs the broker can read them.
+ * The statistics have no port of their own (HIP §7): they are logged, and the program that runs the broker can read
+ * them.
  */
 
 import { type Log, type Refusal, type RefusalName, refuse, Traffic, type TrafficCounts } from "@amqp/core/ports";
@@ -27,7 +28,9 @@ export interface ConnectionStatistics {
   readonly sockets: number;
   readonly connections: number;
   readonly handshakes: number;
-  /** Since the start: sockets accepted, connections opened, failed logins, handshakes dropped to make way for others. */
+  /**
+   * Since the start: sockets accepted, connections opened, failed logins, handshakes dropped to make way for others.
+   */
   readonly accepted: number;
   readonly opened: number;
   readonly failedLogins: number;
@@ -218,8 +221,8 @@ export class StatisticsLog {
 }
 
 /**
- * The address by which limits count a peer's `address:port`: its IPv4 address, even if written as IPv6, or the first 64 bits of
- * an IPv6 address, because whoever has one address of a /64 has them all.
+ * The address by which limits count a peer's `address:port`: its IPv4 address, even if written as IPv6, or the first 64
+ * bits of an IPv6 address, because whoever has one address of a /64 has them all.
  */
 export function originOf(remote: string): string {
   const address = remote.slice(0, remote.lastIndexOf(":"));

@@ -1,6 +1,6 @@
 /**
- * The connections of one port, of any protocol: accepts them within the limits, counts them and closes them all. It needs no
- * socket, so connections can be tested without one.
+ * The connections of one port, of any protocol: accepts them within the limits, counts them and closes them all. It
+ * needs no socket, so connections can be tested without one.
  */
 
 import { type Log, type Profile, type Refusal, type RefusalName, refuse, serves, type Traffic } from "@amqp/core/ports";
@@ -54,7 +54,10 @@ export class Connections {
     return this.#connections.size;
   }
 
-  /** Creates the connection for a transport. Undefined if too many sockets are open; it is then dropped without an answer. */
+  /**
+   * Creates the connection for a transport. Undefined if too many sockets are open; it is then dropped without an
+   * answer.
+   */
   accept(transport: Transport): ProtocolConnection | undefined {
     const { protocol, registry, limits } = this.#options;
     const accepted = new AcceptedConnection(`${++this.#accepted}`, transport, this.#options, (released) => {

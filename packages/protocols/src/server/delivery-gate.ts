@@ -1,8 +1,8 @@
 /**
  * Holds back a connection's output if the lease lapsed between encoding a delivery and writing it.
  *
- * The output is written once the gateway has a lease again and no other gateway has requeued its messages. Otherwise it is void,
- * and the connection must close, because its delivery tags are used up.
+ * The output is written once the gateway has a lease again and no other gateway has requeued its messages. Otherwise it
+ * is void, and the connection must close, because its delivery tags are used up.
  */
 
 export interface DeliveryGateOwner {

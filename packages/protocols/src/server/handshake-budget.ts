@@ -1,6 +1,7 @@
 /**
- * The memory that all clients without a login share. The limits of one connection do not suffice, because they multiply with the
- * number of handshakes. A connection's cost only rises until its handshake ends, so the total is an upper bound.
+ * The memory that all clients without a login share. The limits of one connection do not suffice, because they multiply
+ * with the number of handshakes. A connection's cost only rises until its handshake ends, so the total is an upper
+ * bound.
  */
 
 /** The estimated bytes of heap for one of each. A received byte is decoded, and may be answered. */
@@ -36,8 +37,9 @@ export class HandshakeBudget<Connection> {
   }
 
   /**
-   * Adds to a connection's cost, and removes and returns the connections that must make room. These are the oldest of the large
-   * ones. The largest alone would not do: among many idle clients, it is the healthy one that has just sent its requests.
+   * Adds to a connection's cost, and removes and returns the connections that must make room. These are the oldest of
+   * the large ones. The largest alone would not do: among many idle clients, it is the healthy one that has just sent
+   * its requests.
    */
   charge(connection: Connection, resource: HandshakeResource, amount: number): readonly Connection[] {
     const before = this.#costs.get(connection);

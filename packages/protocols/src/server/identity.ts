@@ -1,7 +1,9 @@
 /** What clients that were written for RabbitMQ are told about the server, in every protocol. */
 import { hostname } from "node:os";
 
-/** The version whose behaviour is served. Clients choose features by it, and the header in which they expect a count. */
+/**
+ * The version whose behaviour is served. Clients choose features by it, and the header in which they expect a count.
+ */
 export const RABBITMQ_VERSION = "4.3.0";
 
 /** The node name of the first gateway process on a host. The management API numbers the others. */

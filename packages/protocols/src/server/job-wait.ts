@@ -1,6 +1,7 @@
 /**
- * The wait of an orderly stop for the jobs in progress, in every protocol. Each connection says whether its own jobs have ended. An
- * application may consume on one connection and publish on another, so the connections of one client address wait together.
+ * The wait of an orderly stop for the jobs in progress, in every protocol. Each connection says whether its own jobs
+ * have ended. An application may consume on one connection and publish on another, so the connections of one client
+ * address wait together.
  */
 
 import { atMostUntil } from "@amqp/util";
@@ -25,8 +26,9 @@ export class JobWait {
   #all: Promise<unknown> | undefined;
 
   /**
-   * Returns the wait for the connections of one port. An application with consumers waits only for its own jobs, so that it soon
-   * consumes through another gateway. Any other stays connected for all jobs, which may publish their results through it.
+   * Returns the wait for the connections of one port. An application with consumers waits only for its own jobs, so
+   * that it soon consumes through another gateway. Any other stays connected for all jobs, which may publish their
+   * results through it.
    */
   within(timeoutMs: number): AwaitJobs {
     return async (jobs) => {

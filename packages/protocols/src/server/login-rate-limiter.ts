@@ -1,6 +1,7 @@
 /**
- * Slows the guessing of passwords, however many sockets are open. Clients behind a load balancer share one address, so failures
- * count for a username at an address, and a client that repeats an outdated password counts once. A process has one limiter.
+ * Slows the guessing of passwords, however many sockets are open. Clients behind a load balancer share one address, so
+ * failures count for a username at an address, and a client that repeats an outdated password counts once. A process
+ * has one limiter.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import type { Credentials } from "../auth/authenticator.ts";
@@ -33,7 +34,10 @@ interface FailedLogins {
   readonly refused: number[];
 }
 
-/** The caller supplies the time. A successful login resets nothing, or a client's logins would cover the guesses between them. */
+/**
+ * The caller supplies the time. A successful login resets nothing, or a client's logins would cover the guesses between
+ * them.
+ */
 export class LoginRateLimiter {
   readonly #longest: number;
   readonly #key: Uint8Array = randomBytes(16);
@@ -67,8 +71,8 @@ export class LoginRateLimiter {
   }
 
   /**
-   * Reserves the user's next login slot at that address, and returns the wait in milliseconds. Undefined, and nothing is reserved,
-   * if the wait would exceed `atMost`.
+   * Reserves the user's next login slot at that address, and returns the wait in milliseconds. Undefined, and nothing
+   * is reserved, if the wait would exceed `atMost`.
    */
   delay(origin: string, now: number, atMost: number, user: string = ""): number | undefined {
     const users = this.#recent(origin, now);

@@ -1,9 +1,9 @@
 /**
- * Which protocol a client speaks, by the octets that it sends first: `AMQP` and a version (AMQP 0-9-1 4.2.2, 1.0 2.2), or those
- * of another protocol that shares the port.
+ * Which protocol a client speaks, by the octets that it sends first: `AMQP` and a version (AMQP 0-9-1 4.2.2, 1.0 2.2),
+ * or those of another protocol that shares the port.
  *
- * `AMQP x 1 0 0` is AMQP 1.0 with any protocol id. Unrecognized bytes and silent clients go to AMQP 0-9-1, which answers an
- * unknown header with its own.
+ * `AMQP x 1 0 0` is AMQP 1.0 with any protocol id. Unrecognized bytes and silent clients go to AMQP 0-9-1, which
+ * answers an unknown header with its own.
  */
 
 import type { Refusal } from "@amqp/core/ports";
@@ -84,7 +84,10 @@ class UndecidedConnection implements ProtocolConnection {
     await this.#decided?.settled?.(awaitJobs);
   }
 
-  /** Ends the connection with a refusal. Nothing can be said to a client whose protocol is not known, as when the gateway stops just then. */
+  /**
+   * Ends the connection with a refusal. Nothing can be said to a client whose protocol is not known, as when the
+   * gateway stops just then.
+   */
   fail(refusal: Refusal): void {
     if (this.#decided === undefined) this.drop(refusal.text);
     else this.#decided.fail(refusal);
@@ -94,7 +97,10 @@ class UndecidedConnection implements ProtocolConnection {
     this.#connection.drop(reason);
   }
 
-  /** A client that ends before it has sent the whole header ends as one of AMQP 0-9-1, which logs whether it sent anything. */
+  /**
+   * A client that ends before it has sent the whole header ends as one of AMQP 0-9-1, which logs whether it sent
+   * anything.
+   */
   get #connection(): ProtocolConnection {
     if (this.#decided !== undefined) return this.#decided;
     const connection = this.#decide(this.#protocols.amqp091);

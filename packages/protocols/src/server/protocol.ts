@@ -2,8 +2,9 @@
  * The port between the server and a wire protocol: what a protocol implements, and what the server does for each of its
  * connections.
  *
- * A connection is given its transport as soon as the socket is accepted, before the TLS handshake, so that both handshakes
- * are under the same limits and the same clock. It reads the octets from the first one on, its protocol header included.
+ * A connection is given its transport as soon as the socket is accepted, before the TLS handshake, so that both
+ * handshakes are under the same limits and the same clock. It reads the octets from the first one on, its protocol
+ * header included.
  *
  * Where a port serves several protocols, choosing one by the eight octets of the header is itself a `Protocol`: its
  * connection gathers these octets, lets the chosen protocol accept the same transport with the same services, and hands
@@ -37,8 +38,8 @@ export interface ProtocolConnection {
   /** The socket is closed, from whichever side; nothing comes after it. */
   closed(error?: Error): void;
   /**
-   * The gateway stops. Resolves when what the client has sent and received is settled, or that takes too long; {@link fail} tells the
-   * client.
+   * The gateway stops. Resolves when what the client has sent and received is settled, or that takes too long;
+   * {@link fail} tells the client.
    * Missing where clients do not wait for that.
    */
   settled?(
@@ -77,13 +78,16 @@ export interface Services {
   /** Where the connection counts what it carries, until it is {@link closed}. Called once. */
   countTraffic(protocol: ProtocolName): Traffic;
   /**
-   * Milliseconds that this connection's login has to wait after others of that user from its address have failed, on whatever port;
-   * undefined where that is more than `atMost`, and the login is to be refused.
+   * Milliseconds that this connection's login has to wait after others of that user from its address have failed, on
+   * whatever port; undefined where that is more than `atMost`, and the login is to be refused.
    */
   loginDelay(atMost: number, user?: string): number | undefined;
   /** With the password, a repeat of the same credentials delays nobody. `knownUser` is set if that user exists. */
   loginFailed(credentials?: { readonly user: string; readonly password?: string }, knownUser?: string): void;
-  /** Counts what the client uses before its login against the budget of all such clients. False if the connection was dropped. */
+  /**
+   * Counts what the client uses before its login against the budget of all such clients. False if the connection was
+   * dropped.
+   */
   charge(resource: "bytes" | "sessions" | "links", amount: number): boolean;
   /** Counts as a failed login, but delays no other: SDKs also present tokens that have just expired. */
   tokenRefused(): void;
@@ -99,5 +103,8 @@ export interface Services {
   refused(name: RefusalName, text?: string, facts?: Pick<Refusal, "needsProfile">): void;
 }
 
-/** Resolves when a stopping connection need not wait for jobs any longer. A job is a client's work on a message that it has received. */
+/**
+ * Resolves when a stopping connection need not wait for jobs any longer. A job is a client's work on a message that it
+ * has received.
+ */
 export type AwaitJobs = NonNullable<Parameters<Required<ProtocolConnection>["settled"]>[0]>;

@@ -1,7 +1,7 @@
 /**
  * The PROXY protocol, versions 1 and 2, by which a load balancer names the client before the client's first byte
- * (https://www.haproxy.org/download/3.2/doc/proxy-protocol.txt). The header is read before the connection is created, so that
- * limits apply to the client's address.
+ * (https://www.haproxy.org/download/3.2/doc/proxy-protocol.txt). The header is read before the connection is created,
+ * so that limits apply to the client's address.
  */
 import { BlockList, isIP, type Socket, SocketAddress } from "node:net";
 
@@ -81,7 +81,9 @@ function parseLine(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
   return isValid ? { length, client: `${source}:${port}` } : "malformed";
 }
 
-/** Version and command, family, length; then the client's address, the balancer's, their ports, and what else it tells. */
+/**
+ * Version and command, family, length; then the client's address, the balancer's, their ports, and what else it tells.
+ */
 function parseBinary(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
   const [command, family] = octets.subarray(SIGNATURE_2.length);
   const length = V2_PREFIX_BYTES + octets.readUInt16BE(SIGNATURE_2.length + 2);
@@ -102,8 +104,8 @@ function parseBinary(octets: Buffer): ProxyHeader | "incomplete" | "malformed" {
 }
 
 /**
- * Reads the header from a socket that has no other reader yet, and leaves the following bytes unread. Undefined if the socket
- * closed first, as in a health check. Rejects if no header arrives within `timeout` milliseconds.
+ * Reads the header from a socket that has no other reader yet, and leaves the following bytes unread. Undefined if the
+ * socket closed first, as in a health check. Rejects if no header arrives within `timeout` milliseconds.
  */
 export async function readProxyHeader(socket: Socket, timeout: number): Promise<ProxyHeader | undefined> {
   return await new Promise((resolve, reject) => {

@@ -1,8 +1,9 @@
 /**
  * The server: opens ports, accepts sockets, and hands each to its protocol. Only this folder opens sockets.
  *
- * A port is closed while no client can be served, so that a readiness check by TCP connect (HIP §7) is accurate. An accepted
- * socket becomes a connection at once, so that the TLS handshake has the same limits and deadline as the AMQP one.
+ * A port is closed while no client can be served, so that a readiness check by TCP connect (HIP §7) is accurate. An
+ * accepted socket becomes a connection at once, so that the TLS handshake has the same limits and deadline as the AMQP
+ * one.
  */
 
 import { createServer, type Server as NetServer, type Socket } from "node:net";
@@ -60,8 +61,8 @@ export interface ListenOptions {
   /** What is spoken on this port beside AMQP, with TLS and without. */
   readonly protocols?: readonly SharedProtocol[];
   /**
-   * Load balancers whose connections begin with a header of the PROXY protocol, which names the client: addresses, or networks
-   * such as `10.0.0.0/8`.
+   * Load balancers whose connections begin with a header of the PROXY protocol, which names the client: addresses, or
+   * networks such as `10.0.0.0/8`.
    */
   readonly trustedProxies?: readonly string[];
 }

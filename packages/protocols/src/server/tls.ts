@@ -2,8 +2,8 @@
  * TLS on an accepted socket: the handshake, client certificates, and a certificate that can be renewed while
  * connections go on.
  *
- * A socket is accepted first and secured afterwards, so a port has the same limits and deadlines with and without TLS. The
- * `tls.Server` here never listens; sockets are handed to it.
+ * A socket is accepted first and secured afterwards, so a port has the same limits and deadlines with and without TLS.
+ * The `tls.Server` here never listens; sockets are handed to it.
  */
 import { constants, randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
@@ -57,7 +57,8 @@ export class Tls {
   /** Handshakes that go on, by the peer's address and port. */
   readonly #waiting: Map<string, Secured> = new Map<string, Secured>();
   /**
-   * The callback of the socket that closed last. Node.js reports a refused certificate right after the close, without its peer.
+   * The callback of the socket that closed last. Node.js reports a refused certificate right after the close, without
+   * its peer.
    */
   #closed: Secured | undefined;
   #options: TlsOptions;
@@ -109,8 +110,8 @@ export class Tls {
   }
 
   /**
-   * Handshakes from now on use this; open connections go on. Tickets of earlier sessions are void, so that no client resumes
-   * a session that another CA allowed. Whether client certificates are required does not change.
+   * Handshakes from now on use this; open connections go on. Tickets of earlier sessions are void, so that no client
+   * resumes a session that another CA allowed. Whether client certificates are required does not change.
    * @throws CertificateError, and nothing has changed
    */
   renew(options: TlsOptions): void {
@@ -119,7 +120,9 @@ export class Tls {
     this.#server.setTicketKeys(randomBytes(TICKET_KEYS_BYTES));
   }
 
-  /** Returns why the client is refused. A trusted certificate makes the socket authorized, so that it can log a user in. */
+  /**
+   * Returns why the client is refused. A trusted certificate makes the socket authorized, so that it can log a user in.
+   */
   #checkClient(socket: TLSSocket): string | undefined {
     const { fingerprint256, valid_from: from, valid_to: to } = socket.getPeerCertificate() ?? {};
     if (fingerprint256 === undefined) return this.#requiresCertificate ? "the client has sent none" : undefined;

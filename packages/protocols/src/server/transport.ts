@@ -1,6 +1,6 @@
 /**
- * A connection's view of its socket: write, pause, resume and end. The interface lets a WebSocket replace the socket, and lets
- * tests feed a connection any bytes in any chunks.
+ * A connection's view of its socket: write, pause, resume and end. The interface lets a WebSocket replace the socket,
+ * and lets tests feed a connection any bytes in any chunks.
  */
 import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
@@ -27,7 +27,10 @@ export interface Transport extends ByteSink {
   /** Stops reading: nothing is received until {@link resume}, but for what was under way. */
   pause(): void;
   resume(): void;
-  /** The client has authenticated. A transport that limits the bytes before a login must now accept frames behind the open. */
+  /**
+   * The client has authenticated. A transport that limits the bytes before a login must now accept frames behind the
+   * open.
+   */
   authenticated?(): void;
   /**
    * Ends after what was written has gone out; the peer gets a moment to read it, then the transport is destroyed.
@@ -43,8 +46,8 @@ export interface Transport extends ByteSink {
 export const CLOSE_LINGER_MS = 2000;
 
 /**
- * Above this, further output is queued here until the socket drains. Node.js joins all buffered pieces into one write and keeps
- * each until the last is sent; with large bodies that would be everything that a client has credit for.
+ * Above this, further output is queued here until the socket drains. Node.js joins all buffered pieces into one write
+ * and keeps each until the last is sent; with large bodies that would be everything that a client has credit for.
  */
 const MAX_SOCKET_BUFFER_BYTES: number = 256 * 1024;
 

@@ -1,4 +1,5 @@
-// The rules of Qpid Broker-J for subscriptions: the rows of the table in docs/users/amqp10-subscriptions.md, by their numbers.
+// The rules of Qpid Broker-J for subscriptions: the rows of the table in docs/users/amqp10-subscriptions.md, by their
+// numbers.
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {

@@ -1,4 +1,5 @@
-// Applies every kind of start and edit to every reachable store of users, including those that the previous release can leave.
+// Applies every kind of start and edit to every reachable store of users, including those that the previous release can
+// leave.
 import { readFileSync } from "node:fs";
 import { brotliDecompressSync } from "node:zlib";
 import { beforeAll, expect, it } from "vitest";

@@ -160,7 +160,10 @@ export function rightsOf(user: User): readonly string[] {
   return granted.length > 0 && user.limits === undefined ? [...granted, "unlimited"] : granted;
 }
 
-/** Lists each right of each login, as in `app:one writes`. A token that names a stored user has the rights of a certificate. */
+/**
+ * Lists each right of each login, as in `app:one writes`. A token that names a stored user has the rights of a
+ * certificate.
+ */
 export function accessOf(users: readonly User[]): readonly string[] {
   return users.flatMap((user) => {
     const password = passwordOf(user.passwordHash);

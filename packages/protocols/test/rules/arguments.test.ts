@@ -1,4 +1,5 @@
-// Every argument of queues, exchanges and consumers: its effect, its range, and the profiles and queue types that have it.
+// Every argument of queues, exchanges and consumers: its effect, its range, and the profiles and queue types that have
+// it.
 import { type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import { describe, expect, it } from "vitest";
 import { firstDifference } from "../../../core/src/ports/difference.ts";

@@ -23,7 +23,10 @@ function rightsOf(grants: readonly string[], more: Partial<User> = {}): Rights {
   return Rights.of({ name: "u.1", passwordHash: "", tags: [], permissions: [permission], ...more }, "v") as Rights;
 }
 
-/** A guard before a virtual host that records its calls. `existing` is the type of every exchange, and makes every queue exist. */
+/**
+ * A guard before a virtual host that records its calls. `existing` is the type of every exchange, and makes every queue
+ * exist.
+ */
 function guardOf(rights: Rights, existing?: string) {
   const calls: string[] = [];
   const fixed = {

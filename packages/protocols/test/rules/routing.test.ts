@@ -1,4 +1,5 @@
-// The rules of routing that need no server: headers, hashes, delays, priorities, room under a limit, and the outcome of copies.
+// The rules of routing that need no server: headers, hashes, delays, priorities, room under a limit, and the outcome of
+// copies.
 
 import { encodeProperties, fromPlain, type PlainTable, type Properties } from "@amqp/codec";
 import { encodeMessage } from "@amqp/codec10";

@@ -1,4 +1,5 @@
-// How long logins are delayed after some have failed: longer and longer, up to a limit, and until a quiet minute has passed.
+// How long logins are delayed after some have failed: longer and longer, up to a limit, and until a quiet minute has
+// passed.
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { LoginRateLimiter } from "../../src/server/login-rate-limiter.ts";

@@ -1,5 +1,5 @@
-// The rights that a connection's tokens grant, and their expiry. Clients put a token before attaching a link and renew it
-// before it expires; a link whose entity is no longer covered is detached.
+// The rights that a connection's tokens grant, and their expiry. Clients put a token before attaching a link and renew
+// it before it expires; a link whose entity is no longer covered is detached.
 import type { Link } from "@amqp/engine10";
 import { errorOf } from "@amqp/engine10";
 import type { Right } from "../descriptions/authorization-rules.ts";
@@ -13,7 +13,9 @@ interface GuardedLink {
 }
 
 const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
-/** A client can sign any number of scopes, so only the latest of those that led to no entity are kept, up to this size. */
+/**
+ * A client can sign any number of scopes, so only the latest of those that led to no entity are kept, up to this size.
+ */
 const MAX_UNPROVEN_BYTES: number = 64 * 1024;
 
 function nameOf({ scope, rights, entity = "" }: Authorization): string {
@@ -48,7 +50,9 @@ export class Authorizations {
     if (this.#granted.has(name)) this.#proven.add(name);
   }
 
-  /** Records that a granted token was put for a missing entity, and forgets the oldest such tokens that no link needs. */
+  /**
+   * Records that a granted token was put for a missing entity, and forgets the oldest such tokens that no link needs.
+   */
   notFound(authorization: Authorization): void {
     const latest = nameOf(authorization);
     if (this.#proven.has(latest)) return;

@@ -1,5 +1,5 @@
-// Tokens of an identity provider such as Microsoft Entra, which a client puts at $cbs instead of a shared access signature.
-// A token only identifies the client. Rights are configured per identity, like role assignments in Azure.
+// Tokens of an identity provider such as Microsoft Entra, which a client puts at $cbs instead of a shared access
+// signature. A token only identifies the client. Rights are configured per identity, like role assignments in Azure.
 
 import type { Right } from "../descriptions/authorization-rules.ts";
 import type { Authorization } from "./sas.ts";

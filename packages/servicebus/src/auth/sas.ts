@@ -1,6 +1,7 @@
 // Shared access signatures: tokens that a client signs with a key for a part of the namespace and a time.
 //   SharedAccessSignature sr=<resource>&sig=<signature>&se=<expiry>&skn=<name of the key>
-// The signature is the HMAC-SHA256 of the resource as it is written there, a line feed and the expiry, with the key's text.
+// The signature is the HMAC-SHA256 of the resource as it is written there, a line feed and the expiry, with the key's
+// text.
 
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 import { inNamespace, parseAddress, topLevelOf } from "../descriptions/addresses.ts";
@@ -23,7 +24,10 @@ const EMULATOR_KEY: SharedAccessKey = {
 
 export const EMULATOR_KEYS: readonly SharedAccessKey[] = [EMULATOR_KEY, { ...EMULATOR_KEY, name: "*" }];
 
-/** Microsoft's emulator does not check the key. The other names still do, because they could be an entity's key or a user's name. */
+/**
+ * Microsoft's emulator does not check the key. The other names still do, because they could be an entity's key or a
+ * user's name.
+ */
 const UNCHECKED_KEY: SharedAccessKey = { ...EMULATOR_KEY };
 export const UNCHECKED_EMULATOR_KEYS: readonly SharedAccessKey[] = [UNCHECKED_KEY, ...EMULATOR_KEYS];
 
@@ -39,7 +43,9 @@ export interface Authorization {
   readonly holder?: string;
   /** An entity path, including the paths below it; empty for the whole namespace. */
   readonly scope: string;
-  /** Set for the key of one queue or topic, which never applies to another, even if that one's name is below the scope. */
+  /**
+   * Set for the key of one queue or topic, which never applies to another, even if that one's name is below the scope.
+   */
   readonly entity?: string;
   readonly rights: readonly Right[];
   /** Empty for the default namespace. */
@@ -127,8 +133,8 @@ function namespaceOfKey({ name }: SharedAccessKey, keyName: string): string {
 }
 
 /**
- * What a client may do that logs in with a key's name and text, as JMS clients do; empty if they are not a key's. Several
- * entities can have the same key.
+ * What a client may do that logs in with a key's name and text, as JMS clients do; empty if they are not a key's.
+ * Several entities can have the same key.
  */
 export function authorizePassword(
   user: string,
@@ -153,7 +159,10 @@ export function authorizePassword(
 /** Entity names can contain dots too, and a token for a deleted entity must not become one for the namespace. */
 const HOST = /^((.+\.)?localhost|\d+(\.\d+){3}|host\.docker\.internal|.+\.servicebus\.windows\.net)$/i;
 
-/** Clients sign a URL, with or without scheme, port and query. In doubt the first segment is an entity: the narrower scope. */
+/**
+ * Clients sign a URL, with or without scheme, port and query. In doubt the first segment is an entity: the narrower
+ * scope.
+ */
 function scopeOf(resource: string, exists: (path: string) => boolean): string {
   const url = resource.replace(/\?.*$/s, "");
   const [first = ""] = url.split("/", 1);

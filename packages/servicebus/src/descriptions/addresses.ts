@@ -1,10 +1,14 @@
-// Names of entities in addresses and in JetStream. Clients write `queue`, `/queue` or `amqps://host:port/queue`, in any case.
+// Names of entities in addresses and in JetStream. Clients write `queue`, `/queue` or `amqps://host:port/queue`, in any
+// case.
 
 /** What an address names below an entity. */
 export type Part = "entity" | "management";
 
 export interface EntityAddress {
-  /** The entity in lower case, without slashes at its ends: `queue`, `queue/$deadletterqueue`, `topic/subscriptions/name`. */
+  /**
+   * The entity in lower case, without slashes at its ends: `queue`, `queue/$deadletterqueue`,
+   * `topic/subscriptions/name`.
+   */
   readonly path: string;
   readonly part: Part;
 }
@@ -26,7 +30,10 @@ export function pathOf(address: string): string {
     .toLowerCase();
 }
 
-/** An entity's path within a namespace: `run-1:orders`. The default namespace has no name, and no entity's name has a colon. */
+/**
+ * An entity's path within a namespace: `run-1:orders`. The default namespace has no name, and no entity's name has a
+ * colon.
+ */
 export function inNamespace(namespace: string, path: string): string {
   return namespace === "" ? path : `${namespace}:${path}`;
 }

@@ -1,5 +1,5 @@
-// An entity's description, and the options derived from it. A description has Azure's properties, by Azure's names and as
-// strings, and is stored as it was sent, so clients read back what they wrote. It comes from the entity file or from
+// An entity's description, and the options derived from it. A description has Azure's properties, by Azure's names and
+// as strings, and is stored as it was sent, so clients read back what they wrote. It comes from the entity file or from
 // administration. The options are parsed once, when the entity is created or changed.
 import { inNamespace, namespaceOf, pathOf, splitSubscription, withoutNamespace } from "./addresses.ts";
 import { DescriptionError } from "./description-error.ts";

@@ -1,4 +1,5 @@
-// Checks that forwarded messages arrive somewhere: targets must exist. A circle ends at the hop limit, as a dead letter.
+// Checks that forwarded messages arrive somewhere: targets must exist. A circle ends at the hop limit, as a dead
+// letter.
 import { pathOf, splitSubscription, withoutNamespace } from "./addresses.ts";
 import { type EntityDescription, readOptions } from "./description.ts";
 import { DescriptionError } from "./description-error.ts";

@@ -96,8 +96,8 @@ export function fromOperand(operand: Operand | Received): Value {
 }
 
 /**
- * .NET's client shifts the upper bits of a decimal128's exponent by two too many, and so writes 0x0c for 0x30. Read by the standard, that
- * would be a number below 10^-4400, which nobody sends.
+ * .NET's client shifts the upper bits of a decimal128's exponent by two too many, and so writes 0x0c for 0x30. Read by
+ * the standard, that would be a number below 10^-4400, which nobody sends.
  */
 function withStandardExponent(octets: Uint8Array): Uint8Array {
   const [first = 0] = octets;

@@ -1,5 +1,6 @@
-// The values in rules. A rule is stored as JSON, which has fewer types than AMQP and administration, so a value that JSON would
-// change is stored as text with its type. Correlation filters compare values whatever the width of their types.
+// The values in rules. A rule is stored as JSON, which has fewer types than AMQP and administration, so a value that
+// JSON would change is stored as text with its type. Correlation filters compare values whatever the width of their
+// types.
 import { decodeValue, encodeValue, typed, type Value } from "@amqp/codec10";
 import type { Operand } from "@amqp/selector";
 import { DescriptionError } from "./description-error.ts";
@@ -131,7 +132,8 @@ function toTypedText(operand: Operand): TypedText | undefined {
   if (typeof operand === "object" && operand?.type === TIME_SPAN)
     return { type: "duration", value: `${number < 0 ? "-" : ""}PT${(Math.abs(number) / 1_000).toFixed(3)}S` };
   const isInt = BigInt.asIntN(32, comparable) === comparable;
-  // JavaScript's client cannot list rules with a long. It sends large numbers as uint or ulong, and very negative ones as long.
+  // JavaScript's client cannot list rules with a long. It sends large numbers as uint or ulong, and very negative ones
+  // as long.
   const isLong = (typeof operand === "bigint" && (isInt || number > 0)) || BigInt(number) !== comparable;
   return { type: isLong ? "long" : isInt ? "int" : "double", value: `${comparable}` };
 }

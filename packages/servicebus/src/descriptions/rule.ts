@@ -1,5 +1,5 @@
-// One rule of a subscription: a filter that selects messages, and an action that may change them. @amqp/selector compiles SQL
-// filters and actions; a correlation filter compares properties one by one.
+// One rule of a subscription: a filter that selects messages, and an action that may change them. @amqp/selector
+// compiles SQL filters and actions; a correlation filter compares properties one by one.
 import type { Message } from "@amqp/codec10";
 import {
   type Change,
@@ -154,7 +154,8 @@ function isMet({ value: wanted, exact }: Condition, operand: Operand | undefined
     return exact.value === operand.value;
   const value = comparableOf(operand);
   if (value instanceof Date && wanted instanceof Date) return value.getTime() === wanted.getTime();
-  // JavaScript's client calls every number of a filter a double, and sends whole ones as integers. JSON has no 2.0 either.
+  // JavaScript's client calls every number of a filter a double, and sends whole ones as integers. JSON has no 2.0
+  // either.
   if (!isNumber(value) || !isNumber(wanted)) return value === wanted;
   return value <= wanted && value >= wanted;
 }

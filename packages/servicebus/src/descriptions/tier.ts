@@ -46,7 +46,9 @@ export function checkTierSize(entity: EntityDescription): void {
   });
 }
 
-/** `siblings` are the other subscriptions of its topic, or the other entities of its namespace. @throws DescriptionError */
+/**
+ * `siblings` are the other subscriptions of its topic, or the other entities of its namespace. @throws DescriptionError
+ */
 export function checkTierCount(entity: EntityDescription, siblings: readonly EntityDescription[]): void {
   if (entity.kind === "subscription") {
     requireBelow(siblings, MAX_SUBSCRIPTIONS, "subscriptions in a topic");

@@ -1,6 +1,6 @@
-// Applies the entity file to one namespace. Each record keeps the file's last entry for it, so only changes to the file are
-// applied, and changes made at run time stay. An entity in the file exists afterwards, even if it was deleted before. An
-// entity removed from the file is no longer served, but keeps its messages.
+// Applies the entity file to one namespace. Each record keeps the file's last entry for it, so only changes to the file
+// are applied, and changes made at run time stay. An entity in the file exists afterwards, even if it was deleted
+// before. An entity removed from the file is no longer served, but keeps its messages.
 import { natsNow } from "@amqp/jetstream/util";
 import { pathOf, splitSubscription, tokenOf } from "../descriptions/addresses.ts";
 import { type EntityDescription, readOptions, wholeProperties } from "../descriptions/description.ts";
@@ -12,7 +12,10 @@ export interface Conflict {
   readonly reason: string;
 }
 
-/** The numbers of stored messages by entity token, and then by the token after `m`: `active`, `session`, `scheduled`, `due`. */
+/**
+ * The numbers of stored messages by entity token, and then by the token after `m`: `active`, `session`, `scheduled`,
+ * `due`.
+ */
 export type StoredCounts = ReadonlyMap<string, ReadonlyMap<string, number>>;
 
 export function findConflicts(
@@ -46,7 +49,10 @@ export function shapeOf(entity: EntityDescription): string {
   return `${entity.kind} ${readOptions(entity).requiresSession ? "with" : "without"} RequiresSession`;
 }
 
-/** Returns the changes for the log. The paths of `entities` include the namespace. The entities in `conflicts` stay as they are. */
+/**
+ * Returns the changes for the log. The paths of `entities` include the namespace. The entities in `conflicts` stay as
+ * they are.
+ */
 export async function applyFile(
   namespace: string,
   entities: readonly EntityDescription[],

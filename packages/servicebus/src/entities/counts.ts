@@ -14,7 +14,9 @@ export interface MessageCounts {
   readonly scheduled: number;
 }
 
-/** The same with the entity's path: `orders`, `events/Subscriptions/billing`; `run-1:orders` in the namespace of a key. */
+/**
+ * The same with the entity's path: `orders`, `events/Subscriptions/billing`; `run-1:orders` in the namespace of a key.
+ */
 export interface EntityStatus extends MessageCounts {
   readonly path: string;
 }

@@ -1,6 +1,6 @@
 // Deletes an entity and its contents. Its record is first marked as ending, which hides it and ends its links. Then its
-// consumers, messages and related state are deleted, and the record last. Whoever finds an ending record, for example after a
-// gateway was killed, finishes the deletion, so a recreated entity is empty.
+// consumers, messages and related state are deleted, and the record last. Whoever finds an ending record, for example
+// after a gateway was killed, finishes the deletion, so a recreated entity is empty.
 
 import { REQUESTED, type Verdict } from "@amqp/core/ports";
 import { forEachConcurrently } from "@amqp/util";
@@ -11,10 +11,14 @@ import { USED } from "./last-use.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 
 /**
- * For more tokens than this, the subjects are listed first and empty ones skipped: a purge costs more than an entry in that list.
+ * For more tokens than this, the subjects are listed first and empty ones skipped: a purge costs more than an entry in
+ * that list.
  */
 const MAX_BLIND_PURGES = 10;
-/** A purge visits every message between its first and its last match. These are the costs of other work, counted in such visits. */
+/**
+ * A purge visits every message between its first and its last match. These are the costs of other work, counted in such
+ * visits.
+ */
 const DELETION_COST = 400;
 const LISTING_COST = 50;
 /** Requests of other entities wait behind at most this many. */
@@ -28,7 +32,10 @@ interface Deletion {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Deletes an entity. Resolves to false if it does not exist, the verdict no longer holds, or `mayEnd` rejects its record. */
+/**
+ * Deletes an entity. Resolves to false if it does not exist, the verdict no longer holds, or `mayEnd` rejects its
+ * record.
+ */
 export function deleteEntity(
   path: string,
   records: EntityRecords,
@@ -49,7 +56,9 @@ export function deleteEntity(
   });
 }
 
-/** Deletes many entities from their cached records. If they are empty, this takes no more requests than deleting one. */
+/**
+ * Deletes many entities from their cached records. If they are empty, this takes no more requests than deleting one.
+ */
 export async function deleteEntities(
   present: readonly EntityRecord[],
   records: EntityRecords,
@@ -91,8 +100,9 @@ export async function finishDeletion(
 }
 
 /**
- * Deletes the contents of entities that stay in use, except for their last use and session locks. A settlement that has read its message
- * can store a dead letter after the first pass. The second pass deletes the record that such a write expects, and the third its copy.
+ * Deletes the contents of entities that stay in use, except for their last use and session locks. A settlement that has
+ * read its message can store a dead letter after the first pass. The second pass deletes the record that such a write
+ * expects, and the third its copy.
  */
 export async function empty(isWanted: (token: string) => boolean, store: Store, signal?: AbortSignal): Promise<void> {
   for (let pass = 0; pass < MAX_EMPTYING_PASSES; pass++) {
@@ -140,8 +150,8 @@ async function purge(tokens: readonly string[], store: Store, below: number): Pr
 }
 
 /**
- * Deletes messages singly where purges would cost more. The copies for a topic's subscriptions alternate in the stream, so each
- * subscription's purge would visit them all. Resolves to the subjects that still need a purge.
+ * Deletes messages singly where purges would cost more. The copies for a topic's subscriptions alternate in the stream,
+ * so each subscription's purge would visit them all. Resolves to the subjects that still need a purge.
  * @param subjects the number of messages on each subject that is to be emptied
  */
 async function deleteScattered(

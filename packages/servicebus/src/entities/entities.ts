@@ -1,5 +1,5 @@
-// The entities that this gateway serves, by address. They follow their records: a new entity is served at once, a change applies
-// to open links, and a deletion ends them.
+// The entities that this gateway serves, by address. They follow their records: a new entity is served at once, a
+// change applies to open links, and a deletion ends them.
 
 import { ErrorCondition } from "@amqp/codec10";
 import { natsNow } from "@amqp/jetstream/util";
@@ -117,7 +117,9 @@ export class Entities {
     return this.#byToken.has(token) || this.#byToken.has(token.replace(/\$dlq(\$transfer)?$/, ""));
   }
 
-  /** Forwards the stored messages of all entities that forward, and from now on whenever their target returns or grows. */
+  /**
+   * Forwards the stored messages of all entities that forward, and from now on whenever their target returns or grows.
+   */
   async startForwarding(): Promise<void> {
     this.#isForwarding = true;
     for (const queue of this.queues) {

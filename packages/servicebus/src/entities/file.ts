@@ -1,5 +1,5 @@
-// Parses the entity file, which is the unchanged Config.json of Microsoft's emulator. Keys may have any case, and null means
-// absent. Each unknown key yields a warning; an invalid value is an error.
+// Parses the entity file, which is the unchanged Config.json of Microsoft's emulator. Keys may have any case, and null
+// means absent. Each unknown key yields a warning; an invalid value is an error.
 
 import { type JsonFile, parseJsonFile } from "@amqp/core/ports";
 import { SelectorError } from "@amqp/selector";

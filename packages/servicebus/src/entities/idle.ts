@@ -1,9 +1,9 @@
-// Deletes entities that were unused for their AutoDeleteOnIdle. A queue is used by links, by messages forwarded to it, and while
-// it has scheduled messages; a topic by its own links and those of its subscriptions; a subscription only by links, not by sends
-// to its topic. A forwarding entity is always in use, and a change counts as use.
+// Deletes entities that were unused for their AutoDeleteOnIdle. A queue is used by links, by messages forwarded to it,
+// and while it has scheduled messages; a topic by its own links and those of its subscriptions; a subscription only by
+// links, not by sends to its topic. A forwarding entity is always in use, and a change counts as use.
 //
-// Once a minute, and when it stops, every gateway stores which entities it has served. Before a deletion it asks the others and reads
-// the stored use. Core's verdicts decide how much of the time since the last use counts.
+// Once a minute, and when it stops, every gateway stores which entities it has served. Before a deletion it asks the
+// others and reads the stored use. Core's verdicts decide how much of the time since the last use counts.
 
 import type { Log, UseVerdicts, Verdict } from "@amqp/core/ports";
 import type { Store } from "../nats/store.ts";
@@ -30,7 +30,10 @@ export class IdleEntities {
   readonly #options: IdleOptions;
   /** The earliest time since which each entity may be idle. Nothing is known from before this gateway started. */
   readonly #since: Map<string, number> = new Map<string, number>();
-  /** The times at which each entity and its subscriptions were changed, as of the last sweep. After a step of the clock, a new one may be the lowest. */
+  /**
+   * The times at which each entity and its subscriptions were changed, as of the last sweep. After a step of the clock,
+   * a new one may be the lowest.
+   */
   readonly #changes: Map<string, ReadonlySet<number>> = new Map();
   /** This gateway's uses before this time are stored. */
   #storedAt: number = Number.NEGATIVE_INFINITY;
@@ -48,7 +51,10 @@ export class IdleEntities {
     return usedAt === undefined ? undefined : verdicts.idleMs(usedAt);
   }
 
-  /** Deletes a temporary entity whose link has ended, unless another link keeps it. A later sweep decides if that is unknown. */
+  /**
+   * Deletes a temporary entity whose link has ended, unless another link keeps it. A later sweep decides if that is
+   * unknown.
+   */
   async deleteUnless(path: string, isKept: () => Promise<boolean>): Promise<void> {
     const { records, store, verdicts } = this.#options;
     const verdict = await verdicts.unused(isKept);
@@ -68,7 +74,10 @@ export class IdleEntities {
     this.#storedAt = start;
   }
 
-  /** Stores the last uses, and deletes the idle entities. Also deletes if the uses cannot be stored, because that makes room on a full disk. */
+  /**
+   * Stores the last uses, and deletes the idle entities. Also deletes if the uses cannot be stored, because that makes
+   * room on a full disk.
+   */
   async sweep(): Promise<void> {
     try {
       await this.storeUses();
@@ -120,7 +129,9 @@ export class IdleEntities {
     return verdicts.idle(since(), limit);
   }
 
-  /** The idle time by the stream. The newest message counts too, because NATS stores a due message without a gateway. */
+  /**
+   * The idle time by the stream. The newest message counts too, because NATS stores a due message without a gateway.
+   */
   async #storedIdle(path: string): Promise<number> {
     const { store, entities, now } = this.#options;
     const { target, queue } = entities.find(path) ?? {};
@@ -133,7 +144,10 @@ export class IdleEntities {
     return store.clock.at(now()) - usedAt;
   }
 
-  /** Restarts all idle times if NATS's clock has stepped forward, because the stored uses then look older or have expired. */
+  /**
+   * Restarts all idle times if NATS's clock has stepped forward, because the stored uses then look older or have
+   * expired.
+   */
   #restartAfterClockStep(): void {
     const offsetMs = this.#options.store.clock.at(0);
     if (offsetMs > this.#clockOffsetMs + CLOCK_STEP_MS) this.#since.clear();

@@ -1,5 +1,6 @@
-// The links of this gateway that keep a JMS entity: the link that created a temporary queue or topic, and the consumers of a
-// subscription. A temporary entity is deleted with its last keeper on any gateway, or by idle.ts if that gateway has died.
+// The links of this gateway that keep a JMS entity: the link that created a temporary queue or topic, and the consumers
+// of a subscription. A temporary entity is deleted with its last keeper on any gateway, or by idle.ts if that gateway
+// has died.
 import { KeyedMutex } from "@amqp/util";
 
 export class Keepers {

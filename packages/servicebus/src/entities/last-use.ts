@@ -1,5 +1,6 @@
-// Stores when entities with AutoDeleteOnIdle were last used, so that the time outlives the gateway that served them. Each entity has one
-// message with the time of its write. That is never before the use, so gateways can overwrite each other's without reading them.
+// Stores when entities with AutoDeleteOnIdle were last used, so that the time outlives the gateway that served them.
+// Each entity has one message with the time of its write. That is never before the use, so gateways can overwrite each
+// other's without reading them.
 import { tokenOf } from "../descriptions/addresses.ts";
 import { ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";

@@ -4,7 +4,10 @@ import { type ErrorInput, errorOf, type Link } from "@amqp/engine10";
 import { afterSteps, toNatsTime } from "@amqp/jetstream/util";
 import type { Right } from "../descriptions/authorization-rules.ts";
 
-/** The handler of a link that has deliveries to answer before the gateway detaches it, or that ends the link in its own way. */
+/**
+ * The handler of a link that has deliveries to answer before the gateway detaches it, or that ends the link in its own
+ * way.
+ */
 export interface Revocable {
   revoke?(error: ErrorInput): void;
 }

@@ -1,5 +1,6 @@
-// Keeps the namespaces of one stream in line with the entity file: at a start, at a namespace's first use, and on a reset.
-// A marker in the stream says that a namespace has been filled, so that no gateway restores entities that a client has deleted.
+// Keeps the namespaces of one stream in line with the entity file: at a start, at a namespace's first use, and on a
+// reset. A marker in the stream says that a namespace has been filled, so that no gateway restores entities that a
+// client has deleted.
 
 import { REQUESTED } from "@amqp/core/ports";
 import { BootError } from "@amqp/util";
@@ -37,7 +38,10 @@ export class Namespaces {
     this.#file = file;
   }
 
-  /** Applies the file to every namespace that has entities. Only the default namespace can stop the start. @throws BootError */
+  /**
+   * Applies the file to every namespace that has entities. Only the default namespace can stop the start.
+   * @throws BootError
+   */
   async start(hasDefault: boolean): Promise<void> {
     if (this.#file === undefined) return;
     const { log } = this.#store;
@@ -90,12 +94,16 @@ export class Namespaces {
     if (namespace !== "") await this.#store.purge(this.#markerOf(namespace));
   }
 
-  /** Leaves exactly the file's entities, without messages. Their links stay open, unless a client had replaced the entity. */
+  /**
+   * Leaves exactly the file's entities, without messages. Their links stay open, unless a client had replaced the
+   * entity.
+   */
   async reset(namespace: string, signal?: AbortSignal): Promise<void> {
     const records = this.#records;
     const store = this.#store;
     await store.catchUp();
-    // First, to make room in a full stream. By subject, because an entity that has left the file has messages but no record.
+    // First, to make room in a full stream. By subject, because an entity that has left the file has messages but no
+    // record.
     await empty((token) => isTokenOf(namespace, token), store, signal);
     const wanted = new Map(this.#entitiesOf(namespace).map((entity) => [pathOf(entity.path), entity]));
     for (;;) {
@@ -116,7 +124,9 @@ export class Namespaces {
     }
   }
 
-  /** Earlier releases did not record the file's entries in a named namespace. What its clients have changed must stay. */
+  /**
+   * Earlier releases did not record the file's entries in a named namespace. What its clients have changed must stay.
+   */
   async #adopt(namespace: string): Promise<void> {
     const adopted = this.#entitiesOf(namespace).flatMap((entity) => {
       const present = this.#records.get(pathOf(entity.path));
@@ -156,7 +166,10 @@ export class Namespaces {
     this.#store.log.warn({ namespace }, `entity file: ${reason}; it stays as it is until the namespace is reset`);
   }
 
-  /** The file's namespace `billing` describes the namespaces `billing` and `billing.*`. Its first one describes all others. */
+  /**
+   * The file's namespace `billing` describes the namespaces `billing` and `billing.*`. Its first one describes all
+   * others.
+   */
   #entitiesOf(namespace: string): readonly EntityDescription[] {
     const [name] = namespace.split(".", 1);
     const described = this.#file?.otherNamespaces?.find((each) => each.name.toLowerCase() === name) ?? this.#file;

@@ -1,6 +1,6 @@
-// The records of all entities: one stream message each, written by both the entity file and administration. Every gateway caches
-// all records and is notified of changes. A write succeeds only if the record is still the one that its writer read, so only one
-// of several concurrent writers wins.
+// The records of all entities: one stream message each, written by both the entity file and administration. Every
+// gateway caches all records and is notified of changes. A write succeeds only if the record is still the one that its
+// writer read, so only one of several concurrent writers wins.
 
 import { isUnanswered, type ReplicatedQueues } from "@amqp/core/ports";
 import { JetStreamError, type StoredMessage } from "@amqp/jetstream";
@@ -133,8 +133,8 @@ export class EntityRecords implements Described {
   }
 
   /**
-   * As the stream has it now, also one that is being deleted. A client may rely on the answer, so a record that is new here is
-   * announced: its writer may have died before it could do so.
+   * As the stream has it now, also one that is being deleted. A client may rely on the answer, so a record that is new
+   * here is announced: its writer may have died before it could do so.
    */
   async read(path: string): Promise<EntityRecord | undefined> {
     await this.announceUnconfirmed();
@@ -225,8 +225,8 @@ export class EntityRecords implements Described {
   }
 
   /**
-   * Like {@link write} for many records; returns those that were not written. `before` has the same order; without it they are
-   * new.
+   * Like {@link write} for many records; returns those that were not written. `before` has the same order; without it
+   * they are new.
    */
   async writeAll(
     records: readonly EntityRecord[],
@@ -327,7 +327,10 @@ export class EntityRecords implements Described {
     return this.#replicated?.admit(counted, append, refuse) ?? append();
   }
 
-  /** Stores one of the records again, so that NATS refuses an unanswered batch that replaces them, should it still arrive. */
+  /**
+   * Stores one of the records again, so that NATS refuses an unanswered batch that replaces them, should it still
+   * arrive.
+   */
   async #fence([kept]: readonly CachedRecord[]): Promise<void> {
     if (kept === undefined) return;
     await this.#store.append([toMessage(this.#subject, kept.record, kept.sequence)], { kind: "upkeep" });

@@ -1,5 +1,5 @@
-// Changes the rules in a subscription's record. Changes take turns here, and are retried after those of other gateways, so
-// none undoes another.
+// Changes the rules in a subscription's record. Changes take turns here, and are retried after those of other gateways,
+// so none undoes another.
 
 import { natsNow } from "@amqp/jetstream/util";
 import { splitSubscription } from "../descriptions/addresses.ts";

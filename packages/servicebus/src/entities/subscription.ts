@@ -1,5 +1,6 @@
-// A subscription as its topic has it: its rules say which messages it takes. It gets one copy for each rule that matches and has an
-// action, and one for all others together. A rule that fails concerns its own copy alone, which is dead-lettered as in Azure.
+// A subscription as its topic has it: its rules say which messages it takes. It gets one copy for each rule that
+// matches and has an action, and one for all others together. A rule that fails concerns its own copy alone, which is
+// dead-lettered as in Azure.
 import type { Message } from "@amqp/codec10";
 import { tooLarge } from "@amqp/jetstream/internal";
 import { azureRefusalOf, compileRule, type Rule, type RuleDescription } from "../descriptions/rule.ts";

@@ -1,5 +1,5 @@
-// The subscriptions of a topic, and the search for the rules that a message matches. Correlation filters are looked up by their
-// values, so their number does not affect the cost of a message. SQL filters are evaluated one by one.
+// The subscriptions of a topic, and the search for the rules that a message matches. Correlation filters are looked up
+// by their values, so their number does not affect the cost of a message. SQL filters are evaluated one by one.
 import type { Message } from "@amqp/codec10";
 import type { Condition, Rule } from "../descriptions/rule.ts";
 import { propertiesOf } from "../descriptions/rule-properties.ts";

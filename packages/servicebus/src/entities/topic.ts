@@ -1,5 +1,5 @@
-// A topic: each of its subscriptions is a queue that gets copies of the messages that its rules take. They are copied when a
-// message is sent, all in one atomic write, so that what does not match is nowhere counted or seen.
+// A topic: each of its subscriptions is a queue that gets copies of the messages that its rules take. They are copied
+// when a message is sent, all in one atomic write, so that what does not match is nowhere counted or seen.
 import type { Message } from "@amqp/codec10";
 import type { EntityOptions } from "../descriptions/description.ts";
 import type { NewMessage } from "../nats/batches.ts";

@@ -1,6 +1,6 @@
-// Browses and moves the messages of one Service Bus entity or dead-letter queue, straight from the stream and without locks.
-// The copies are stored atomically with the originals' `moved` records, and the originals are deleted afterwards. After a kill in
-// between, the next move deletes them without another copy.
+// Browses and moves the messages of one Service Bus entity or dead-letter queue, straight from the stream and without
+// locks. The copies are stored atomically with the originals' `moved` records, and the originals are deleted
+// afterwards. After a kill in between, the next move deletes them without another copy.
 import { lookup, type Message, textOf } from "@amqp/codec10";
 import { MIN_LOOP_RETURNS } from "@amqp/core/ports";
 import type { StoredMessage } from "@amqp/jetstream";
@@ -105,7 +105,10 @@ export class EntityExplorer implements QueueExplorer {
     return tally.finish();
   }
 
-  /** Yields the messages that are in a redelivery loop. Only a message with a record can have failed, so the backlog is not read. */
+  /**
+   * Yields the messages that are in a redelivery loop. Only a message with a record can have failed, so the backlog is
+   * not read.
+   */
   async *#looping(only: Iterable<number> | undefined): AsyncIterable<Entry> {
     const { queue } = this.#node;
     if (queue?.deadLetters === undefined) return;
@@ -206,7 +209,10 @@ export class EntityExplorer implements QueueExplorer {
     await store(steps);
   }
 
-  /** Stores the steps of a move atomically. False if they do not fit into one batch or into the storage together, or a record has changed. */
+  /**
+   * Stores the steps of a move atomically. False if they do not fit into one batch or into the storage together, or a
+   * record has changed.
+   */
   async #commit(
     queue: Queue,
     steps: readonly (Entry & { readonly copies: readonly NewMessage[] })[],

@@ -1,5 +1,6 @@
-// Creates and deletes the entities that JMS clients ask for by attaching: queues and topics on first use, temporary ones, and the
-// four kinds of subscription. They are ordinary entities, and creating or unsubscribing needs the right Manage.
+// Creates and deletes the entities that JMS clients ask for by attaching: queues and topics on first use, temporary
+// ones, and the four kinds of subscription. They are ordinary entities, and creating or unsubscribing needs the right
+// Manage.
 
 import { createHash, randomUUID } from "node:crypto";
 import { ErrorCondition, lookup, TerminusExpiryPolicy } from "@amqp/codec10";

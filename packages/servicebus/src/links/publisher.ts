@@ -1,5 +1,5 @@
-// A link on which a client sends single, batched or scheduled messages to a queue or topic. A delivery is settled, and its
-// credit replaced, only when JetStream has stored all of its messages.
+// A link on which a client sends single, batched or scheduled messages to a queue or topic. A delivery is settled, and
+// its credit replaced, only when JetStream has stored all of its messages.
 
 import { CodecError, ErrorCondition } from "@amqp/codec10";
 import { type Flow, flowOf, type PublishSink, refuse } from "@amqp/core/ports";
@@ -175,7 +175,10 @@ export class Publisher implements IncomingLink, Revocable {
     this.onUsed();
   }
 
-  /** Uses Azure's wording. The link stays attached, because Microsoft's clients wait for the outcome even after a detach. */
+  /**
+   * Uses Azure's wording. The link stays attached, because Microsoft's clients wait for the outcome even after a
+   * detach.
+   */
   #rejectLarge(delivery: IncomingDelivery, size: number, maxBytes: number): void {
     this.#connection.refused(
       refuse("message-too-large", { wanted: `${size}`, present: `${maxBytes}, properties included` }),

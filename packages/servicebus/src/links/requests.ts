@@ -1,6 +1,6 @@
-// Request-response nodes: $cbs and each entity's $management. A client sends requests on one link and receives answers on
-// another. Clients give the reply link a unique address, the node's address, or none. So an answer is routed by address, and
-// otherwise to the node's latest link on the same session.
+// Request-response nodes: $cbs and each entity's $management. A client sends requests on one link and receives answers
+// on another. Clients give the reply link a unique address, the node's address, or none. So an answer is routed by
+// address, and otherwise to the node's latest link on the same session.
 
 import { type Entries, encodeMessage, Message, type MessageId, symbol, typed, type Value } from "@amqp/codec10";
 import type { IncomingDelivery, Receiver, Sender } from "@amqp/engine10";

@@ -1,5 +1,6 @@
-// A connection's transactions over entities. The .NET and Java clients declare a transaction before they attach $cbs, when they look
-// like any AMQP 1.0 client. So a transaction is declared both for entities and for queues and exchanges, and its work decides.
+// A connection's transactions over entities. The .NET and Java clients declare a transaction before they attach $cbs,
+// when they look like any AMQP 1.0 client. So a transaction is declared both for entities and for queues and exchanges,
+// and its work decides.
 
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
@@ -24,7 +25,9 @@ export class EntityTransactions extends Transactions<Write, HeldMessage> {
   /** The bytes that each message will add to its entity. */
   readonly #shares: WeakMap<SentMessage, number> = new WeakMap();
 
-  /** Adds writes to a transaction. Returns the error if one of them is refused; the caller then fails the transaction. */
+  /**
+   * Adds writes to a transaction. Returns the error if one of them is refused; the caller then fails the transaction.
+   */
   enlist(state: TransactionalState, writes: readonly Write[], { tier }: Store): ErrorInput | undefined {
     for (const write of writes) {
       const error = this.publish(state, write, ("message" in write ? write.message.octets : write.payload).length);
@@ -39,7 +42,10 @@ export class EntityTransactions extends Transactions<Write, HeldMessage> {
     return checkTransaction(this.#sentIn(state), [...this.deliveriesOf(state.txnId), ...settled]);
   }
 
-  /** Checks that the entity of these enlisted writes has room for all that the transaction sends there. @throws QuotaError */
+  /**
+   * Checks that the entity of these enlisted writes has room for all that the transaction sends there.
+   * @throws QuotaError
+   */
   requireRoom(state: TransactionalState, writes: readonly Write[], { admission }: Store): Promise<void> | undefined {
     // A message that is sent via another entity becomes a dead letter there instead.
     const sent = writes

@@ -1,5 +1,6 @@
-// Send-via: a client sends through an entity in order to settle that entity's messages in the same transaction. The message goes directly
-// to its destination. If the destination cannot take it, it goes to the entity's transfer dead-letter queue, and the send succeeds.
+// Send-via: a client sends through an entity in order to settle that entity's messages in the same transaction. The
+// message goes directly to its destination. If the destination cannot take it, it goes to the entity's transfer
+// dead-letter queue, and the send succeeds.
 
 import { marked } from "../nats/marks.ts";
 import type { Queue } from "../queue/queue.ts";

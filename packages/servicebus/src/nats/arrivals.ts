@@ -1,5 +1,5 @@
-// Reports new messages of sessions to those who wait for them. One cursor serves all sessions of the stream, and exists only while
-// somebody waits. A report is only a hint: its listener reads the message from the stream's leader.
+// Reports new messages of sessions to those who wait for them. One cursor serves all sessions of the stream, and exists
+// only while somebody waits. A report is only a hint: its listener reads the message from the stream's leader.
 
 import type { Log } from "@amqp/core/ports";
 import {
@@ -13,7 +13,10 @@ import {
 import { untilDone } from "@amqp/jetstream/util";
 import { Lifetime } from "@amqp/util";
 
-/** The cursor stays at least this long after the last wait. A longer time saves new cursors, and reads more unneeded arrivals. */
+/**
+ * The cursor stays at least this long after the last wait. A longer time saves new cursors, and reads more unneeded
+ * arrivals.
+ */
 const FOLLOW_MS = 60_000;
 /** How far the cursor reads ahead. A larger window saves round trips and takes more memory. */
 const WINDOW_BYTES: number = 256 * 1024;
@@ -49,7 +52,10 @@ export class SessionArrivals {
     this.#log = log;
   }
 
-  /** Listens on one session's subject or, with a final `*`, on all of an entity. Returns a function that removes the listener. */
+  /**
+   * Listens on one session's subject or, with a final `*`, on all of an entity. Returns a function that removes the
+   * listener.
+   */
   listen(subject: string, listener: Listener): () => void {
     const listeners = this.#listeners.get(subject) ?? new Set();
     this.#listeners.set(subject, listeners.add(listener));

@@ -23,7 +23,10 @@ export interface NewMessage {
   readonly subject: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly payload: Uint8Array;
-  /** The stored bytes that leave the stream because of this message: its earlier version, or the message that it settles. */
+  /**
+   * The stored bytes that leave the stream because of this message: its earlier version, or the message that it
+   * settles.
+   */
   readonly freedBytes?: number;
   /** See marks.ts. */
   readonly marks?: readonly NewMessage[];
@@ -33,7 +36,9 @@ export interface NewMessage {
   readonly reroute?: (claimRoom: ClaimRoom) => readonly NewMessage[];
   /** Of a scheduled message: returns the copies that it would become now. They must fit beside it. */
   readonly dueCopies?: () => readonly NewMessage[];
-  /** Receives its sequence. Not called for a duplicate, nor if another gateway or an unanswered attempt has stored it. */
+  /**
+   * Receives its sequence. Not called for a duplicate, nor if another gateway or an unanswered attempt has stored it.
+   */
   readonly onStored?: (sequence: number) => void;
 }
 
@@ -51,8 +56,9 @@ export function ttlHeader(milliseconds: number): string {
 }
 
 /**
- * The headers of a message that replaces the one at `last` on its subject, or is the first there if `last` is 0. A subject never
- * keeps two versions, because a purge of several messages makes NATS recount every consumer of the stream.
+ * The headers of a message that replaces the one at `last` on its subject, or is the first there if `last` is 0. A
+ * subject never keeps two versions, because a purge of several messages makes NATS recount every consumer of the
+ * stream.
  */
 export function replacing(last: number): Readonly<Record<string, string>> {
   return { "Nats-Expected-Last-Subject-Sequence": String(last), ...(last > 0 && { "Nats-Rollup": "sub" }) };
@@ -115,8 +121,8 @@ const MAX_SHARED_BATCH_MESSAGES = 2_000;
 /** A batch of this size takes no more units: the server keeps other messages waiting while it stores one. */
 const TARGET_BATCH_BYTES = 4_194_304;
 /**
- * After this time a batch no longer holds up the next one: the stream's leader may have died before answering. Shorter than the
- * margin by which JetStream's ack wait exceeds a lock.
+ * After this time a batch no longer holds up the next one: the stream's leader may have died before answering. Shorter
+ * than the margin by which JetStream's ack wait exceeds a lock.
  */
 const BATCH_STALL_TIMEOUT_MS = 2_500;
 /** Milliseconds between two attempts. */
@@ -128,7 +134,9 @@ export class Batches {
   #waiting: Unit[] = [];
   #isStoring: boolean = false;
   #oneLeaderFrom = 0;
-  /** How many units may share the next batch. Halved after a refusal, so that one bad unit does not block the others. */
+  /**
+   * How many units may share the next batch. Halved after a refusal, so that one bad unit does not block the others.
+   */
   #maxUnits = MAX_BATCH_MESSAGES;
   readonly #cleanUps: readonly (() => void)[];
 
@@ -302,7 +310,8 @@ export class Batches {
         [{ ...first, headers }, ...others],
         barrier && confirmRefusal(barrier, trustedAbove),
       );
-      // NATS has one error for a wrong sequence of the stream and of a subject. Only the stream's can be above the expected one.
+      // NATS has one error for a wrong sequence of the stream and of a subject. Only the stream's can be above the
+      // expected one.
       if (typeof answer === "number" || answer.found <= sequence) return answer;
     }
     throw new JetStreamError("other gateways kept writing to the limited stream", { code: 0, timeout: false });
@@ -352,7 +361,10 @@ function rejectUnwanted(all: readonly Unit[]): Unit[] {
   return units;
 }
 
-/** Answers the units that have only duplicates, and resolves to the rest in their order. Undefined if there is no duplicate. */
+/**
+ * Answers the units that have only duplicates, and resolves to the rest in their order. Undefined if there is no
+ * duplicate.
+ */
 async function dropDuplicates(units: readonly Unit[]): Promise<Unit[] | undefined> {
   const revised = await Promise.all(
     units.map(async (unit) => ({ ...unit, messages: (await unit.withoutDuplicates?.()) ?? unit.messages })),

@@ -1,5 +1,5 @@
-// Knows whether this gateway's cached records include every confirmed change. A change waits for each gateway that has a lease, so
-// they do if they were read under the present lease, and every change since then was applied.
+// Knows whether this gateway's cached records include every confirmed change. A change waits for each gateway that has
+// a lease, so they do if they were read under the present lease, and every change since then was applied.
 
 import type { Gateways } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";

@@ -1,5 +1,6 @@
-// The bytes of a journal (journal.ts): the length of an index, the index as JSON, and the payloads. A payload that several messages
-// share is written once, and so is the end that a payload has in common with the one before it, which is usually the body.
+// The bytes of a journal (journal.ts): the length of an index, the index as JSON, and the payloads. A payload that
+// several messages share is written once, and so is the end that a payload has in common with the one before it, which
+// is usually the body.
 import type { NewMessage } from "./batches.ts";
 
 interface Index {

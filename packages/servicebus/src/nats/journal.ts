@@ -1,6 +1,7 @@
-// Stores a write that exceeds one atomic batch, such as a transaction's copies for many subscriptions. One batch stores the copies in
-// compact form, as a journal, with a cursor and the rest of the write. Further batches store the copies themselves, and each advances
-// the cursor on condition that nobody else has. So any gateway can finish the write, and each copy is stored once and in order.
+// Stores a write that exceeds one atomic batch, such as a transaction's copies for many subscriptions. One batch stores
+// the copies in compact form, as a journal, with a cursor and the rest of the write. Further batches store the copies
+// themselves, and each advances the cursor on condition that nobody else has. So any gateway can finish the write, and
+// each copy is stored once and in order.
 
 import { randomBytes } from "node:crypto";
 import { isUnanswered } from "@amqp/core/ports";
@@ -150,8 +151,9 @@ export class Journal {
   }
 
   /**
-   * The position after the copies that fit into one batch with their marks and the cursor. The copies of one message stay together if
-   * they fit: its mark suppresses a repeated message, so later messages would overtake its remaining copies.
+   * The position after the copies that fit into one batch with their marks and the cursor. The copies of one message
+   * stay together if they fit: its mark suppresses a repeated message, so later messages would overtake its remaining
+   * copies.
    */
   #endOfStep(copies: readonly NewMessage[], from: number): number {
     const marks = new Set<NewMessage>();

@@ -42,7 +42,10 @@ export function ttlHeaderOf(payload: Uint8Array): Readonly<Record<string, string
   }
 }
 
-/** Yields pages that are not empty. A listing can come from a server that lags, so the stream's leader says where the range ends. */
+/**
+ * Yields pages that are not empty. A listing can come from a server that lags, so the stream's leader says where the
+ * range ends.
+ */
 export async function* listPages(
   stream: Stream,
   browser: Browser,

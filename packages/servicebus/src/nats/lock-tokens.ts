@@ -9,7 +9,9 @@ export const TOKEN_BYTES = 16;
 const STAMP_OFFSET = 8;
 const STAMP_MODULUS = 65_536;
 const SEQUENCE_OFFSET = 10;
-/** Pairs of token position and random byte. Reversing the GUID fields of 4, 2 and 2 bytes leaves the token unchanged. */
+/**
+ * Pairs of token position and random byte. Reversing the GUID fields of 4, 2 and 2 bytes leaves the token unchanged.
+ */
 const RANDOM_BYTE_LAYOUT = [0, 1, 1, 0, 2, 2, 3, 3].map((from, at) => [at, from] as const);
 const RANDOM_BYTES = 4;
 

@@ -1,5 +1,5 @@
-// Marks make a write idempotent. A mark is a message that expects to be the first on its subject, and is stored in one batch with
-// the messages that carry it. A message whose mark already exists is a duplicate, and is left out.
+// Marks make a write idempotent. A mark is a message that expects to be the first on its subject, and is stored in one
+// batch with the messages that carry it. A message whose mark already exists is a duplicate, and is left out.
 import { type NewMessage, ttlHeader } from "./batches.ts";
 
 const NO_BYTES = new Uint8Array(0);
@@ -38,7 +38,10 @@ export function withoutMarked(messages: readonly NewMessage[], subjects: Readonl
   return messages.filter(({ marks = [] }) => !marks.some(({ subject }) => subjects.has(subject)));
 }
 
-/** The marks by which duplicate detection has left messages out. `existing`: the subjects that had a mark before this write. */
+/**
+ * The marks by which duplicate detection has left messages out. `existing`: the subjects that had a mark before this
+ * write.
+ */
 export function duplicatesAmong(messages: readonly NewMessage[], existing: ReadonlySet<string>): readonly NewMessage[] {
   const first = new Map(
     marksOf(messages)

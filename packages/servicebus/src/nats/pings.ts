@@ -1,5 +1,6 @@
-// Bounds how long an arriving message may have been in transit. After this process was suspended (SIGSTOP, a paused container),
-// its socket holds messages that the server has since given to others; they arrive before the answer to any later ping.
+// Bounds how long an arriving message may have been in transit. After this process was suspended (SIGSTOP, a paused
+// container), its socket holds messages that the server has since given to others; they arrive before the answer to any
+// later ping.
 import { Lifetime } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 

@@ -1,7 +1,8 @@
-// Keeps the Service Bus stream below the size limits that an operator has set. NATS allows no `discard: new` on a stream with
-// schedules, so at a limit it would drop the oldest messages, the records of entities among them.
-// Each write is checked against the stream's state, and expects the last sequence of that state: so the check also holds when
-// several gateways write. New messages stop at the quota; the rest is left for locks, dead letters and due messages.
+// Keeps the Service Bus stream below the size limits that an operator has set. NATS allows no `discard: new` on a
+// stream with schedules, so at a limit it would drop the oldest messages, the records of entities among them.
+// Each write is checked against the stream's state, and expects the last sequence of that state: so the check also
+// holds when several gateways write. New messages stop at the quota; the rest is left for locks, dead letters and due
+// messages.
 
 import {
   Code,

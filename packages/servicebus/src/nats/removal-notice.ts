@@ -1,5 +1,5 @@
-// Tells all gateways that an operator or a reset has deleted messages, which may have been locked. NATS cannot say whether a message
-// exists without sending its body, so a renewal reads its message only after a new notice.
+// Tells all gateways that an operator or a reset has deleted messages, which may have been locked. NATS cannot say
+// whether a message exists without sending its body, so a renewal reads its message only after a new notice.
 
 import { ttlHeader } from "./batches.ts";
 import type { Store } from "./store.ts";
@@ -7,7 +7,9 @@ import type { Store } from "./store.ts";
 /** Longer than any lock. */
 const NOTICE_TTL_MS = 360_000;
 
-/** Stores a notice, after the deletions. Never rejects: without it, the holder learns of the removal when it settles. */
+/**
+ * Stores a notice, after the deletions. Never rejects: without it, the holder learns of the removal when it settles.
+ */
 export async function noteRemoval(store: Store): Promise<void> {
   const headers = { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(NOTICE_TTL_MS) };
   const notice = { subject: subjectIn(store), headers, payload: new Uint8Array(0) };

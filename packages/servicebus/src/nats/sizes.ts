@@ -1,6 +1,7 @@
-// The payload bytes of each queue, subscription and dead-letter queue. NATS counts messages by subject, but no bytes. So each new
-// message is listed once, and the sums are kept for pages of sequences. The counts then show how many messages were deleted, though not
-// which. Pages are listed again, oldest first, until that leaves no size in doubt by more than 4 %.
+// The payload bytes of each queue, subscription and dead-letter queue. NATS counts messages by subject, but no bytes.
+// So each new message is listed once, and the sums are kept for pages of sequences. The counts then show how many
+// messages were deleted, though not which. Pages are listed again, oldest first, until that leaves no size in doubt by
+// more than 4 %.
 
 import type { StreamState } from "@amqp/core/ports";
 import { KeyedMutex } from "@amqp/util";
@@ -58,7 +59,10 @@ export class Sizes {
     return this.#bytes.get(token) ?? 0;
   }
 
-  /** As {@link of}, less the most that can have been deleted since. Its cost does not grow with the backlog, unlike a measurement's. */
+  /**
+   * As {@link of}, less the most that can have been deleted since. Its cost does not grow with the backlog, unlike a
+   * measurement's.
+   */
   async remainderOf(token: string): Promise<number> {
     const { measured } = this;
     const above = this.#listedUpTo;

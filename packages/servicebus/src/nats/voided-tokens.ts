@@ -1,6 +1,7 @@
-// The lock tokens whose settlement has failed. A client that ignores the failure goes on to complete the message, so no gateway may
-// adopt such a token. A message's record would void it too, but full storage takes none. So each gateway stores one list, whose size
-// does not grow with the number of refusals. When it overflows, a range of sequences stands for the oldest tokens.
+// The lock tokens whose settlement has failed. A client that ignores the failure goes on to complete the message, so no
+// gateway may adopt such a token. A message's record would void it too, but full storage takes none. So each gateway
+// stores one list, whose size does not grow with the number of refusals. When it overflows, a range of sequences stands
+// for the oldest tokens.
 
 import { randomBytes } from "node:crypto";
 import type { MessageQuery, StoredMessage } from "@amqp/jetstream/internal";
@@ -54,7 +55,9 @@ export class VoidedTokens {
     this.#store = store;
   }
 
-  /** Voids a token. Resolves to whether the other gateways can see that; if not, the write is retried in the background. */
+  /**
+   * Voids a token. Resolves to whether the other gateways can see that; if not, the write is retried in the background.
+   */
   add(token: Buffer, { hasLease }: { readonly hasLease: boolean }): Promise<boolean> {
     const expiresAt = performance.now() + RETENTION_MS;
     this.#entries.set(randomPartOf(token), { sequence: sequenceOf(token), hasLease, expiresAt });
@@ -74,7 +77,10 @@ export class VoidedTokens {
     return "void";
   }
 
-  /** A token with a lease stays listed, because its lease would vouch for it. The lease takes far more storage than its entry. */
+  /**
+   * A token with a lease stays listed, because its lease would vouch for it. The lease takes far more storage than its
+   * entry.
+   */
   #evictOldest(expiresAt: number): void {
     for (const [key, { sequence, hasLease }] of this.#entries) {
       if (hasLease) continue;

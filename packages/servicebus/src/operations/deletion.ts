@@ -1,5 +1,5 @@
-// Deletes the oldest messages of a queue without delivering them. They are pulled from its consumer like a client's, so locked,
-// deferred and scheduled messages stay.
+// Deletes the oldest messages of a queue without delivering them. They are pulled from its consumer like a client's, so
+// locked, deferred and scheduled messages stay.
 
 import type { Delivery } from "@amqp/jetstream/internal";
 import { Fetch } from "@amqp/jetstream/internal";

@@ -1,5 +1,5 @@
-// The interface of a $management operation, and the reader of a request's body. The body is a map whose values clients encode in
-// different ways: a number as int or uint, several as an array or a list.
+// The interface of a $management operation, and the reader of a request's body. The body is a map whose values clients
+// encode in different ways: a number as int or uint, several as an array or a list.
 import { type Entries, elements, lookup, type Outcome, textOf, type Value } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream";
 import type { Right } from "../descriptions/authorization-rules.ts";
@@ -42,13 +42,14 @@ export interface Entity {
   /** Whether the entity has sessions, and the client does not hold the named one, or any. */
   hasLostSession(id: string | undefined): boolean;
   /**
-   * The queue that the client receives from: the entity's, or that of the named session. Undefined if the client does not hold
-   * that session. @throws BadArgument if a session is required and not named, or the entity has none
+   * The queue that the client receives from: the entity's, or that of the named session. Undefined if the client does
+   * not hold that session.
+   * @throws BadArgument if a session is required and not named, or the entity has none
    */
   receivedFrom(session: string | undefined): Queue | undefined;
   /**
-   * The queue that locks a message received by sequence number: its session's, if it has one. Undefined if the client does not
-   * hold that session.
+   * The queue that locks a message received by sequence number: its session's, if it has one. Undefined if the client
+   * does not hold that session.
    */
   readonly holderOf: (message: StoredMessage) => Queue | undefined;
   /** Records a lock that the client gets with the answer. */
@@ -62,7 +63,9 @@ export interface Entity {
 export interface Operation {
   /** What the client's token has to allow. */
   readonly right: Right;
-  /** Set if it sends or receives, which the entity's status must allow. Clients can always settle their locked messages. */
+  /**
+   * Set if it sends or receives, which the entity's status must allow. Clients can always settle their locked messages.
+   */
   readonly moves?: "Send" | "Listen";
   /** A transaction could not undo what it does. */
   readonly isFinal?: true;

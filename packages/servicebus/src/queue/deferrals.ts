@@ -1,12 +1,16 @@
-// Finds a session's next message that is not deferred. A session's deferred message never becomes receivable again, so any gateway
-// of the stream may report it, and a gateway passes the deferred messages at the start of a session only once.
+// Finds a session's next message that is not deferred. A session's deferred message never becomes receivable again, so
+// any gateway of the stream may report it, and a gateway passes the deferred messages at the start of a session only
+// once.
 import type { StoredMessage } from "@amqp/jetstream";
 import type { Store } from "../nats/store.ts";
 import type { Records } from "./records.ts";
 
 /** After this many deferred messages in a row, the following ones are read in pages. */
 const SINGLE_READS = 2;
-/** A page has this many messages for each one that the search has skipped, so that a short run reads little of the backlog behind it. */
+/**
+ * A page has this many messages for each one that the search has skipped, so that a short run reads little of the
+ * backlog behind it.
+ */
 const PAGE_GROWTH_FACTOR = 16;
 const MAX_PAGE_MESSAGES = 1_000;
 /** Bounds the memory of one queue. A forgotten session is searched from its start again. */
@@ -56,7 +60,10 @@ export class Deferrals {
     }
   }
 
-  /** The deferred messages directly behind a deferred one. Their records usually follow its own, which has the sequence `version`. */
+  /**
+   * The deferred messages directly behind a deferred one. Their records usually follow its own, which has the sequence
+   * `version`.
+   */
   async #readRun({ subject, sequence }: StoredMessage, version: number, count: number): Promise<readonly number[]> {
     const page = (await this.#store.browseInTurn(subject, sequence + 1, count)).map((each) => each.sequence);
     if (!this.#records.has(page[0] ?? 0)) return [];

@@ -1,6 +1,6 @@
-// Duplicate detection: a message whose id the entity has already seen is confirmed to its sender and dropped. Each id is
-// stored as a mark that expires after the detection period. The mark is written in one atomic batch with the message, and
-// only if absent, so two gateways can neither store the message twice nor lose it.
+// Duplicate detection: a message whose id the entity has already seen is confirmed to its sender and dropped. Each id
+// is stored as a mark that expires after the detection period. The mark is written in one atomic batch with the
+// message, and only if absent, so two gateways can neither store the message twice nor lose it.
 import { createHash } from "node:crypto";
 import type { Message } from "@amqp/codec10";
 import type { EntityOptions } from "../descriptions/description.ts";

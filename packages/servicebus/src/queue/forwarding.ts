@@ -1,5 +1,6 @@
-// Decides where a queue's incoming messages are stored, and republishes stored messages that would otherwise be stranded:
-// those enqueued before forwarding was set, dead letters whose target was away, and those that the consumer has skipped.
+// Decides where a queue's incoming messages are stored, and republishes stored messages that would otherwise be
+// stranded: those enqueued before forwarding was set, dead letters whose target was away, and those that the consumer
+// has skipped.
 import { fields, type Message } from "@amqp/codec10";
 import { TRANSFER_SUFFIX, withoutNamespace } from "../descriptions/addresses.ts";
 import type { QueueOptions } from "../descriptions/description.ts";
@@ -123,8 +124,8 @@ export class Forwarding {
   }
 
   /**
-   * Forwards the stored messages in order. Messages scheduled before ForwardTo was set arrive later, so {@link forwardPending}
-   * repeats the pass while any remain, and after a failure.
+   * Forwards the stored messages in order. Messages scheduled before ForwardTo was set arrive later, so
+   * {@link forwardPending} repeats the pass while any remain, and after a failure.
    */
   forwardAll(): Promise<void> {
     const pass = this.#passes.then(() => this.#forwardAll());
@@ -156,9 +157,9 @@ export class Forwarding {
   }
 
   /**
-   * Republishes unsettled messages that the consumer has skipped, which happens when a server is killed twice within seconds
-   * (15 of 580,000 messages under 90 kills). Settled messages are deleted and deferred ones have a record, so any other
-   * message below the ack floor would never be delivered.
+   * Republishes unsettled messages that the consumer has skipped, which happens when a server is killed twice within
+   * seconds (15 of 580,000 messages under 90 kills). Settled messages are deleted and deferred ones have a record, so
+   * any other message below the ack floor would never be delivered.
    */
   async recoverSkipped(consumer: string): Promise<void> {
     const floor = await this.#store.consumers.ackFloor(consumer);
@@ -192,7 +193,10 @@ export class Forwarding {
     }
   }
 
-  /** Replaces a message by its forwarded copies. False if the message's record has changed meanwhile. If several gateways try, only one stores the copies. */
+  /**
+   * Replaces a message by its forwarded copies. False if the message's record has changed meanwhile. If several
+   * gateways try, only one stores the copies.
+   */
   async #replace(sequence: number): Promise<boolean> {
     await this.#store.catchUp();
     // Read the record first, because it is deleted after the message.

@@ -1,6 +1,7 @@
-// Finds the sessions of a queue that have a receivable message and no holder. Only a new message can make a session receivable,
-// so the queue is read once, in order and no further than needed. A session that has only deferred messages is forgotten.
-// Arrivals wake the waiting clients. Nothing reports the end of another gateway's lease, so leases are polled while candidates are held.
+// Finds the sessions of a queue that have a receivable message and no holder. Only a new message can make a session
+// receivable, so the queue is read once, in order and no further than needed. A session that has only deferred messages
+// is forgotten. Arrivals wake the waiting clients. Nothing reports the end of another gateway's lease, so leases are
+// polled while candidates are held.
 import { MAX_BROWSED_BYTES } from "@amqp/jetstream/internal";
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import { atMost } from "@amqp/util";
@@ -10,15 +11,25 @@ import type { Records } from "./records.ts";
 
 /** A shorter interval finds a session that another gateway has released sooner, and lists the leases more often. */
 const POLL_INTERVAL_MS = 250;
-/** The messages read at once, without and with known candidates. A small page answers sooner, and a large one saves requests. */
+/**
+ * The messages read at once, without and with known candidates. A small page answers sooner, and a large one saves
+ * requests.
+ */
 const FIRST_PAGE_MESSAGES = 100;
 const PAGE_MESSAGES = 1_000;
-/** The doubtful sessions that a poll adds to the likely ones, so that they cannot starve. Each check delays a waiting client. */
+/**
+ * The doubtful sessions that a poll adds to the likely ones, so that they cannot starve. Each check delays a waiting
+ * client.
+ */
 const DOUBTFUL_PER_POLL = 2;
-/** The bounds of the pause before the queue is read from its start again, in case a deposed leader has hidden a message. */
+/**
+ * The bounds of the pause before the queue is read from its start again, in case a deposed leader has hidden a message.
+ */
 const MIN_RESCAN_INTERVAL_MS = 10_000;
 const MAX_RESCAN_INTERVAL_MS = 3_600_000;
-/** That pause as a multiple of the scan's duration. A higher factor loads NATS less, and finds a hidden message later. */
+/**
+ * That pause as a multiple of the scan's duration. A higher factor loads NATS less, and finds a hidden message later.
+ */
 const RESCAN_PAUSE_FACTOR = 100;
 
 export interface SessionSearch {
@@ -81,7 +92,9 @@ export class FreeSessions {
     if (await this.#check(subject)) this.#offer(subject);
   }
 
-  /** Checks again for a receivable message, after accepting the session has loaded its records. True if the check fails. */
+  /**
+   * Checks again for a receivable message, after accepting the session has loaded its records. True if the check fails.
+   */
   confirm(subject: string): Promise<boolean> {
     return this.#hasReceivable(subject).catch(() => true);
   }
@@ -103,7 +116,10 @@ export class FreeSessions {
     return this.#hasMore || performance.now() - this.#polledAt >= (isIdle ? MIN_RESCAN_INTERVAL_MS : POLL_INTERVAL_MS);
   }
 
-  /** Returns a free session, or undefined if there is none now or `isWanted` returns false. All waiting clients share one poll. */
+  /**
+   * Returns a free session, or undefined if there is none now or `isWanted` returns false. All waiting clients share
+   * one poll.
+   */
   async next(isWanted: () => boolean): Promise<string | undefined> {
     do {
       if (this.#free.length === 0 && this.#isPollDue) {

@@ -1,6 +1,7 @@
-// Paces the retries of a queue's kept messages: those whose dead letter or deferral does not fit into the storage. A retry precedes all
-// unread messages, so with a fixed interval enough kept messages would starve those. A gateway retries at most ten a second instead.
-// When the storage has room again, it recalls the refused ones at once, or they could expire while they wait for their turns.
+// Paces the retries of a queue's kept messages: those whose dead letter or deferral does not fit into the storage. A
+// retry precedes all unread messages, so with a fixed interval enough kept messages would starve those. A gateway
+// retries at most ten a second instead. When the storage has room again, it recalls the refused ones at once, or they
+// could expire while they wait for their turns.
 
 import type { Lifetime } from "@amqp/util";
 
@@ -10,7 +11,10 @@ export type KeptCause = "expired" | "refused";
 const MIN_RETRY_DELAY_MS = 10_000;
 /** Each cause has its own line, so that a backlog of expired messages delays no other. */
 const RETRY_SPACING_MS: Readonly<Record<KeptCause, number>> = { expired: 500, refused: 125 };
-/** With a distant NATS server, retries are spaced by this multiple of their duration, so that they leave time for deliveries. */
+/**
+ * With a distant NATS server, retries are spaced by this multiple of their duration, so that they leave time for
+ * deliveries.
+ */
 const RETRY_PAUSE_FACTOR = 4;
 const MAX_RETRY_SPACING_MS = 5_000;
 /** JetStream scans all pending messages whenever one is due, so the retries of one second are due together. */
@@ -34,7 +38,9 @@ export class KeptMessages {
   readonly #queue: KeepingQueue;
   /** The end of each line, by the monotonic clock. */
   readonly #lastDueAt: Record<KeptCause, number> = { expired: 0, refused: 0 };
-  /** The held sessions in the order of their turns, each with the times from which its messages may return, by sequence. */
+  /**
+   * The held sessions in the order of their turns, each with the times from which its messages may return, by sequence.
+   */
   readonly #sessions: Map<Reader, Map<number, number>> = new Map();
   /** The refused messages outside of sessions, in the order of their line, each with the time of its turn. */
   readonly #refused: Map<number, number> = new Map();
@@ -59,7 +65,10 @@ export class KeptMessages {
     return Math.max(RETRY_SPACING_MS[cause], Math.min(this.#attemptMs * RETRY_PAUSE_FACTOR, MAX_RETRY_SPACING_MS));
   }
 
-  /** Takes the next place in a line, and returns the delay until then. JetStream stores that delay, so it outlasts the gateway. */
+  /**
+   * Takes the next place in a line, and returns the delay until then. JetStream stores that delay, so it outlasts the
+   * gateway.
+   */
   nextDelayMs(cause: KeptCause, sequence: number): number {
     const now = performance.now();
     const dueAt = Math.max(now + MIN_RETRY_DELAY_MS, this.#lastDueAt[cause] + this.#spacingMs(cause));

@@ -1,6 +1,6 @@
-// Locks that no JetStream consumer tracks: on sessions, and on deferred messages, which are received by sequence number. A
-// lease is a stream message that is written only if absent, so by one gateway, and that expires with the lock.
-// Its payload is a token of its holder, by which a write whose answer was lost is recognised.
+// Locks that no JetStream consumer tracks: on sessions, and on deferred messages, which are received by sequence
+// number. A lease is a stream message that is written only if absent, so by one gateway, and that expires with the
+// lock. Its payload is a token of its holder, by which a write whose answer was lost is recognised.
 
 import { randomBytes } from "node:crypto";
 import { isUnanswered } from "@amqp/core/ports";
@@ -43,7 +43,9 @@ export class Leases {
     this.#durationMs = durationMs;
   }
 
-  /** Takes a lease, or resolves to false if another client holds it. With `token`, another gateway can {@link adopt} it. */
+  /**
+   * Takes a lease, or resolves to false if another client holds it. With `token`, another gateway can {@link adopt} it.
+   */
   take(key: string | number, token: Uint8Array = randomBytes(TOKEN_BYTES)): Promise<boolean> {
     const lease: Lease = { sequence: 0, payload: token };
     return this.#writes.run(`${key}`, async () => {
@@ -92,8 +94,8 @@ export class Leases {
   }
 
   /**
-   * Runs a write with the headers that make NATS refuse it once the lease has ended, however late it arrives. Renewals wait for
-   * it, because they change the lease's sequence. Undefined if the lease has already ended.
+   * Runs a write with the headers that make NATS refuse it once the lease has ended, however late it arrives. Renewals
+   * wait for it, because they change the lease's sequence. Undefined if the lease has already ended.
    */
   fence<T>(key: string, write: FencedWrite<T>): Promise<T | undefined> {
     return this.#writes.run(key, async () => {
@@ -129,7 +131,10 @@ export class Leases {
     });
   }
 
-  /** Removes a lease that no client holds. Its write may still arrive, so this looks for it during one lock duration. Never rejects. */
+  /**
+   * Removes a lease that no client holds. Its write may still arrive, so this looks for it during one lock duration.
+   * Never rejects.
+   */
   async #cleanUp(key: string, token: Uint8Array): Promise<void> {
     const { lifetime, log } = this.#store;
     const status = new TaskStatus({ name: "servicebus-lease", failure: "an unused lock could not be removed", log });

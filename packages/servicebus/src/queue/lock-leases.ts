@@ -1,8 +1,8 @@
-// The stored form of a message's lock. A lock normally exists only in its gateway's memory. It gets a lease when that gateway stops
-// or another one adopts it, because then no question to the gateways finds it reliably.
+// The stored form of a message's lock. A lock normally exists only in its gateway's memory. It gets a lease when that
+// gateway stops or another one adopts it, because then no question to the gateways finds it reliably.
 //
-// Nothing deletes a lease. It names the version of its message's record, so any settlement voids it, also by an earlier release.
-// A reader must ask the gateways first: a stopping gateway stores its leases before it stops answering.
+// Nothing deletes a lease. It names the version of its message's record, so any settlement voids it, also by an earlier
+// release. A reader must ask the gateways first: a stopping gateway stores its leases before it stops answering.
 
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
@@ -69,7 +69,9 @@ export class LockLeases {
     return leased.filter((_, index) => locks[index]?.hasExpired === false);
   }
 
-  /** Whether another gateway has stored the latest lease of this lock or of a later one, and so decides when it ends. */
+  /**
+   * Whether another gateway has stored the latest lease of this lock or of a later one, and so decides when it ends.
+   */
   async isTakenOver(held: HeldMessage): Promise<boolean> {
     const lease = await this.#read(held.sequence);
     if (lease === undefined || lease.version === held.leaseVersion) return false;

@@ -1,6 +1,6 @@
-// Recognizes a message whose lock ended with its gateway, so that nobody has counted the failed delivery. Locks are not stored, and
-// JetStream also counts deliveries that reached no client. So a redelivery counts only if a gateway has failed since the message last
-// changed, and neither its record nor a running gateway accounts for the delivery before.
+// Recognizes a message whose lock ended with its gateway, so that nobody has counted the failed delivery. Locks are not
+// stored, and JetStream also counts deliveries that reached no client. So a redelivery counts only if a gateway has
+// failed since the message last changed, and neither its record nor a running gateway accounts for the delivery before.
 import type { Delivery } from "@amqp/jetstream/internal";
 import type { Store } from "../nats/store.ts";
 import type { MessageRecord } from "./records.ts";
@@ -52,7 +52,10 @@ export class OrphanedLocks {
     return !(await this.#store.holders.isHeldElsewhere(this.#name, sequence, previous, timeoutMs));
   }
 
-  /** Whether a client may still have a valid token for the message: the last gateway's stop and a restart of NATS end locks without a record. */
+  /**
+   * Whether a client may still have a valid token for the message: the last gateway's stop and a restart of NATS end
+   * locks without a record.
+   */
   mayHaveToken({ attempts, time }: Delivery, record: MessageRecord | undefined): boolean {
     const unchangedMs = this.#store.clock.now() - (record?.time ?? time);
     return attempts - 1 !== (record?.attempts ?? 0) && unchangedMs > performance.now() - this.#store.runningSince;

@@ -1,5 +1,5 @@
-// A pull on a queue's consumer. When a pull ends while the server is sending to it, the server requeues those messages by
-// itself, so the end needs the same care as a NAK.
+// A pull on a queue's consumer. When a pull ends while the server is sending to it, the server requeues those messages
+// by itself, so the end needs the same care as a NAK.
 
 import type { Pull } from "@amqp/core/ports";
 import type { BriefPull } from "@amqp/jetstream/internal";

@@ -1,11 +1,12 @@
-// Deletes the settled messages of one queue. Single deletions cost nats-server more than all other work on a message, while
-// a purge up to a sequence costs as much as two deletions. So a range is purged if it certainly holds only settled messages:
+// Deletes the settled messages of one queue. Single deletions cost nats-server more than all other work on a message,
+// while a purge up to a sequence costs as much as two deletions. So a range is purged if it certainly holds only
+// settled messages:
 //   - this gateway received them consecutively (the consumer numbers its deliveries across all gateways);
 //   - the stream has no earlier message of the queue;
 //   - all of them are to be deleted.
-// A purge also makes the server forget pending redeliveries until their ack wait ends. So there is no purge between a NAK
-// and the deletion of that message, and none while other gateways run, because their NAKs are unknown here.
-// The server also requeues a message that it could not send to a pull, and presents it as a first delivery again.
+// A purge also makes the server forget pending redeliveries until their ack wait ends. So there is no purge between a
+// NAK and the deletion of that message, and none while other gateways run, because their NAKs are unknown here. The
+// server also requeues a message that it could not send to a pull, and presents it as a first delivery again.
 import type { Delivery } from "@amqp/jetstream/internal";
 import { unansweredDeletion } from "@amqp/jetstream/internal";
 import type { Store } from "../nats/store.ts";
@@ -23,7 +24,10 @@ interface Removal {
 
 /** For fewer messages, single deletions are cheaper. */
 const MIN_PURGE_MESSAGES = 4;
-/** A purge makes NATS recount every consumer of the stream, each at the cost of up to a block read, so it must save that much. */
+/**
+ * A purge makes NATS recount every consumer of the stream, each at the cost of up to a block read, so it must save that
+ * much.
+ */
 const PURGE_MESSAGES_PER_CONSUMER = 16;
 /** The queue's own consumer, and that of due messages. */
 const OWN_CONSUMERS = 2;
@@ -68,7 +72,10 @@ export class Removals {
     this.#subject = subject;
   }
 
-  /** Records a delivery. Must be called for each delivery, in order. A gap is a delivery to another gateway, or one that the server took back. */
+  /**
+   * Records a delivery. Must be called for each delivery, in order. A gap is a delivery to another gateway, or one that
+   * the server took back.
+   */
   delivered({ sequence, deliverySequence, attempts }: Delivery): void {
     const { restarts } = this.#store;
     const gap = deliverySequence - this.#delivery - 1;
@@ -84,7 +91,10 @@ export class Removals {
     this.#latest = Math.max(this.#latest, sequence);
   }
 
-  /** Sends a NAK, after the purge in progress if there is one. No run begins below the message, so no purge precedes its deletion. */
+  /**
+   * Sends a NAK, after the purge in progress if there is one. No run begins below the message, so no purge precedes its
+   * deletion.
+   */
   requeue(sequence: number, nak: () => void): void {
     this.#resetRun();
     this.#latest = Math.max(this.#latest, sequence);
@@ -165,7 +175,10 @@ export class Removals {
     return count < this.#minPurgeMessages ? 0 : last;
   }
 
-  /** Checks what a purge costs, and whether the queue's first stored message is in the run. If a read fails, messages are deleted singly. */
+  /**
+   * Checks what a purge costs, and whether the queue's first stored message is in the run. If a read fails, messages
+   * are deleted singly.
+   */
   async #checkHead(): Promise<void> {
     const run = this.#run;
     if (performance.now() - this.#headCheckedAt < HEAD_CHECK_INTERVAL_MS || !this.#store.isAlone) return;
@@ -198,7 +211,10 @@ export class Removals {
     if (performance.now() - since < MAX_NAK_DELAY_MS) for (const nak of delayedNaks) nak();
   }
 
-  /** A purge tells only how many messages were missing. An operator's move leaves records, and a reset removes the oldest messages. */
+  /**
+   * A purge tells only how many messages were missing. An operator's move leaves records, and a reset removes the
+   * oldest messages.
+   */
   async #reportMissing(removals: readonly Removal[], missing: number): Promise<void> {
     const ranked = await Promise.all(
       removals.map(async ({ sequence, resolve }) => {

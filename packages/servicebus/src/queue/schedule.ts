@@ -1,5 +1,5 @@
-// Scheduled messages. JetStream keeps each on its own subject and, when due, publishes it to the entity as a new message.
-// Until then a client can cancel it by its sequence number.
+// Scheduled messages. JetStream keeps each on its own subject and, when due, publishes it to the entity as a new
+// message. Until then a client can cancel it by its sequence number.
 import { randomUUID } from "node:crypto";
 import type { Message } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream/internal";
@@ -29,8 +29,8 @@ export function toScheduled(
 }
 
 /**
- * Uses up a sequence number for a message that is scheduled in a transaction, whose client needs the number before the message is
- * stored. It becomes the `id` of {@link toScheduled}.
+ * Uses up a sequence number for a message that is scheduled in a transaction, whose client needs the number before the
+ * message is stored. It becomes the `id` of {@link toScheduled}.
  */
 export async function reserveSequence(store: Store): Promise<number> {
   const sequence = await store.append(
@@ -81,7 +81,9 @@ function withoutCondition({ headers = {}, ...message }: NewMessage): NewMessage 
   return { ...message, headers: Object.fromEntries(kept) };
 }
 
-/** A message that makes JetStream delete a schedule. Its batch is refused if the schedule has fired or was cancelled. */
+/**
+ * A message that makes JetStream delete a schedule. Its batch is refused if the schedule has fired or was cancelled.
+ */
 export function toCancellation(store: Store, schedule: StoredMessage): NewMessage {
   const headers = { ...cancelling(schedule), "Nats-TTL": "1s" };
   return { subject: `${store.root}.$cancelled`, headers, payload: EMPTY };

@@ -1,6 +1,6 @@
-// Pulls only the messages of a queue that match a JMS selector. It finds them by reading the stream, which disturbs no other
-// receiver. Only the queue's JetStream consumer can lock a message, so it then pulls past the messages ahead of the matches, and
-// returns those uncounted and in order.
+// Pulls only the messages of a queue that match a JMS selector. It finds them by reading the stream, which disturbs no
+// other receiver. Only the queue's JetStream consumer can lock a message, so it then pulls past the messages ahead of
+// the matches, and returns those uncounted and in order.
 
 import type { Message } from "@amqp/codec10";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";

@@ -1,4 +1,5 @@
-// Turns an outcome into a step: the messages to store atomically, and what follows once they are stored. A plan writes nothing.
+// Turns an outcome into a step: the messages to store atomically, and what follows once they are stored. A plan writes
+// nothing.
 
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { DiscardReason } from "@amqp/core/ports";
@@ -78,7 +79,8 @@ export class SettlementPlans {
         { ...this.maxDeliveriesReason, changed },
         before,
       );
-    // An abandoned deferred message stays deferred. So does a session's whose deferral was stored late: see deferrals.ts.
+    // An abandoned deferred message stays deferred. So does a session's whose deferral was stored late: see
+    // deferrals.ts.
     const staysDeferred =
       isDeferred || ackSubject === undefined || (this.#queue.isSession && before?.state === "deferred");
     const state = staysDeferred ? "deferred" : "active";

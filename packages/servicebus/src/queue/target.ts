@@ -30,7 +30,10 @@ export interface Route {
   readonly claimRoom: ClaimRoom;
   /** Called if a copy stays in a dead-letter queue because it may not be forwarded once more. */
   readonly onHopLimit?: () => void;
-  /** Takes the function that records a dropped copy. The copies may be planned several times, so it runs when the others are stored. */
+  /**
+   * Takes the function that records a dropped copy. The copies may be planned several times, so it runs when the others
+   * are stored.
+   */
   readonly onDropped?: (record: () => void) => void;
 }
 
@@ -51,7 +54,10 @@ export function routed(copy: (route: Route) => readonly NewMessage[]): readonly 
   return tagged(copies);
 }
 
-/** Makes the copies, the last of which records the dropped ones when it is stored. The sender records a message without any copy. */
+/**
+ * Makes the copies, the last of which records the dropped ones when it is stored. The sender records a message without
+ * any copy.
+ */
 function withDrops(copy: (route: Route) => readonly NewMessage[], claimRoom: ClaimRoom): readonly NewMessage[] {
   const drops: (() => void)[] = [];
   const copies = copy({ hops: 0, claimRoom, onDropped: (record) => drops.push(record) });
@@ -64,7 +70,9 @@ function withDrops(copy: (route: Route) => readonly NewMessage[], claimRoom: Cla
   return copies.with(-1, { ...last, onStored });
 }
 
-/** The copies to store for a message from outside, with the mark for duplicate detection and the caller's own `mark`. */
+/**
+ * The copies to store for a message from outside, with the mark for duplicate detection and the caller's own `mark`.
+ */
 export function copiesOf(target: Target, message: Message, mark?: NewMessage): readonly NewMessage[] {
   // A message that is sent via another entity gets its mark on arrival, like a forwarded one.
   const id = target.via === undefined ? target.duplicates?.idOf(message) : undefined;

@@ -1,5 +1,5 @@
-// Azure's REST messaging on one entity, without its HTTP. A lock lives on the gateway that delivered the message, and the client's
-// next request may reach another gateway, which then relays it.
+// Azure's REST messaging on one entity, without its HTTP. A lock lives on the gateway that delivered the message, and
+// the client's next request may reach another gateway, which then relays it.
 
 import { CodecError, Message } from "@amqp/codec10";
 import { isUnanswered } from "@amqp/core/ports";
@@ -18,13 +18,19 @@ import { accept, routeSent, storeSent } from "../sending.ts";
 import { RestError } from "./errors.ts";
 import { fromRest, type RestMessage, toRest } from "./message.ts";
 
-/** The REST messaging of one Azure Service Bus entity. The caller checks rights. Methods reject with a {@link RestError}. */
+/**
+ * The REST messaging of one Azure Service Bus entity. The caller checks rights. Methods reject with a
+ * {@link RestError}.
+ */
 export interface RestMessaging {
   /** The limit for a message or batch in any entity, in bytes. */
   readonly maxMessageSize: number;
   /** Resolves when the messages are stored. */
   send(messages: readonly RestMessage[]): Promise<void>;
-  /** Locks or deletes the next message; undefined after the timeout, or when the client has left. `onLocked` gets the test of whether the lock's job still runs. */
+  /**
+   * Locks or deletes the next message; undefined after the timeout, or when the client has left. `onLocked` gets the
+   * test of whether the lock's job still runs.
+   */
   receive(
     mode: "lock" | "delete",
     timeoutMs: number,

@@ -1,9 +1,9 @@
 /**
  * The manifest makes deletions final. It lists the entries that had a value at one revision of the bucket.
  *
- * nats-server writes no tombstone for a value that a newer one has replaced. When it rebuilds its index after a crash, such a value
- * returns unless its key still has a newer entry. So a deletion's marker stays until a manifest covers it (`sweep.ts`), and readers
- * ignore every older value that the manifest does not list.
+ * nats-server writes no tombstone for a value that a newer one has replaced. When it rebuilds its index after a crash,
+ * such a value returns unless its key still has a newer entry. So a deletion's marker stays until a manifest covers it
+ * (`sweep.ts`), and readers ignore every older value that the manifest does not list.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Entry } from "../bucket.ts";
@@ -19,7 +19,10 @@ export class Manifest {
   readonly #upTo: number = 0;
   readonly #live: Set<number> = new Set();
 
-  /** A manifest that is absent or unreadable hides nothing. Neither does one in a copy of the bucket with lower revisions. */
+  /**
+   * A manifest that is absent or unreadable hides nothing. Neither does one in a copy of the bucket with lower
+   * revisions.
+   */
   constructor({ value, revision }: Pick<Entry, "value" | "revision">) {
     this.revision = revision;
     const { upTo, at, live } = (value && decodeRecord(value)) ?? {};

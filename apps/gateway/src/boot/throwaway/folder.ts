@@ -34,7 +34,9 @@ export class ThrowawayFolder {
   }
 }
 
-/** Removes this user's folders of dead test brokers, and stops the nats-servers that have outlived them. Never rejects. */
+/**
+ * Removes this user's folders of dead test brokers, and stops the nats-servers that have outlived them. Never rejects.
+ */
 export async function removeDeadFolders(): Promise<void> {
   try {
     const folders = readdirSync(tmpdir()).filter((name) => name.startsWith(PREFIX));

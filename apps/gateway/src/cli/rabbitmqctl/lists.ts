@@ -3,7 +3,9 @@ import { escapeLine, warn } from "../output.ts";
 import { at, CommandError, call, EXIT, type Row } from "./api.ts";
 import { type Command, command, type Options } from "./command.ts";
 
-/** Scripts take a connection's `pid` from a list, and pass it to `close_connection` without quotes around its spaces. */
+/**
+ * Scripts take a connection's `pid` from a list, and pass it to `close_connection` without quotes around its spaces.
+ */
 export const pidOf = ({ name }: Row): string => `<${encodeURIComponent(String(name))}>`;
 
 /** Whether the queue could deliver a new message at this moment. RabbitMQ averages that over time. */

@@ -1,4 +1,7 @@
-/** The program behind the image's `rabbitmqctl`, `rabbitmq-diagnostics` and `rabbitmq-plugins`. It loads no broker code, to start quickly. */
+/**
+ * The program behind the image's `rabbitmqctl`, `rabbitmq-diagnostics` and `rabbitmq-plugins`. It loads no broker code,
+ * to start quickly.
+ */
 import { writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import { CLUSTER_REMEDY, joinMarkerOf } from "@amqp/admin/rabbitmq-plugins";

@@ -1,6 +1,6 @@
 /**
- * The file of accounts: the gateway's own login to NATS in each account that it serves, as JSON. An invalid file is reported in
- * one line with a remedy, which never shows a secret.
+ * The file of accounts: the gateway's own login to NATS in each account that it serves, as JSON. An invalid file is
+ * reported in one line with a remedy, which never shows a secret.
  *
  *     { "ACME": { "user": "gateway", "password": "…" }, "OTHER": { "creds": "/etc/amqp/other.creds" } }
  */

@@ -23,7 +23,9 @@ const FILES: readonly string[] = [
   "rabbitmq-env.conf",
 ];
 
-/** RabbitMQ's image opens `guest` in this file. Ours has the line as a comment, because it yields to all other settings. */
+/**
+ * RabbitMQ's image opens `guest` in this file. Ours has the line as a comment, because it yields to all other settings.
+ */
 const DEFAULTS_FILE = "conf.d/10-defaults.conf";
 const OPENS_GUEST = "# The image's default: loopback_users.guest = false";
 
@@ -55,7 +57,10 @@ function linesOf(path: string): readonly string[] {
   return parseFile({ text: path, from: path }, (text) => text.split(/\r?\n/));
 }
 
-/** As in RabbitMQ's image, a mount or a variable that hides the defaults file keeps `guest` local. `env` names the mounted files. */
+/**
+ * As in RabbitMQ's image, a mount or a variable that hides the defaults file keeps `guest` local. `env` names the
+ * mounted files.
+ */
 export function findImageDefaults(env: Env): ReadonlyMap<string, Given> {
   const file = resolve(folderOf(env), DEFAULTS_FILE);
   const paths = (env.RABBITMQ_CONFIG_FILES ?? "").split(delimiter).flatMap((path) => (path ? resolve(path) : []));

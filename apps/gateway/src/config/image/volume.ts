@@ -1,4 +1,7 @@
-/** Keeps the image's data on a volume that is mounted where RabbitMQ's image has its own. RabbitMQ's files there stay untouched. */
+/**
+ * Keeps the image's data on a volume that is mounted where RabbitMQ's image has its own. RabbitMQ's files there stay
+ * untouched.
+ */
 import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { BadSetting, type Gathered } from "../sources/gather.ts";

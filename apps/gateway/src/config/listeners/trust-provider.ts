@@ -1,4 +1,6 @@
-/** Reads the settings of the trust store's HTTP provider, which are named as the `trust_store` keys of rabbitmq.conf. */
+/**
+ * Reads the settings of the trust store's HTTP provider, which are named as the `trust_store` keys of rabbitmq.conf.
+ */
 
 import { toFile } from "@amqp/admin/util";
 import { isLoopback } from "@amqp/util";

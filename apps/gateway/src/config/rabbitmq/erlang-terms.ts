@@ -4,7 +4,10 @@ import { BadSetting } from "../sources/gather.ts";
 /** Atoms, numbers, strings and binaries are all texts. */
 export type Term = string | readonly Term[] | { readonly tuple: readonly Term[] } | ReadonlyMap<Term, Term>;
 
-/** Stands for a term that no setting can use, such as a binary of bytes, a function, or an expression that RabbitMQ would evaluate. */
+/**
+ * Stands for a term that no setting can use, such as a binary of bytes, a function, or an expression that RabbitMQ
+ * would evaluate.
+ */
 export const OPAQUE: Term = { tuple: [] };
 
 const MAX_DEPTH = 32;

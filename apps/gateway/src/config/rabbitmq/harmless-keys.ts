@@ -1,8 +1,10 @@
 /**
- * The row of the table in restrictions.ts for settings that have no effect here. A key belongs here only if ignoring it can neither
- * admit somebody nor lose a message. The keys of peers.ts and risky-keys.ts are exceptions from the families below.
+ * The row of the table in restrictions.ts for settings that have no effect here. A key belongs here only if ignoring it
+ * can neither admit somebody nor lose a message. The keys of peers.ts and risky-keys.ts are exceptions from the
+ * families below.
  *
- * The names come from RabbitMQ's schema files and defaults since 3.6, as terms.ts translates them. A name includes the keys below it.
+ * The names come from RabbitMQ's schema files and defaults since 3.6, as terms.ts translates them. A name includes the
+ * keys below it.
  */
 
 const NAMES: readonly string[] = [

@@ -1,6 +1,6 @@
 /**
- * Maps the listeners of rabbitmq.conf, with their TLS options, onto settings. No port serves more addresses or more clients than
- * the file allows, unless one of the gateway's own settings names that port or address.
+ * Maps the listeners of rabbitmq.conf, with their TLS options, onto settings. No port serves more addresses or more
+ * clients than the file allows, unless one of the gateway's own settings names that port or address.
  */
 
 import { isLoopback } from "@amqp/util";

@@ -1,4 +1,7 @@
-/** The table that decides from RabbitMQ's settings who may log in. e2e/security/logins compares its results with RabbitMQ's. */
+/**
+ * The table that decides from RabbitMQ's settings who may log in. e2e/security/logins compares its results with
+ * RabbitMQ's.
+ */
 
 export interface LoginFacts {
   /** AMQP_USER is set, or AMQP_AUTH has another value than `users`. */

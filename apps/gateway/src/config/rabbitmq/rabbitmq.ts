@@ -1,6 +1,6 @@
 /**
- * Under the RabbitMQ profile, maps RabbitMQ's variables and rabbitmq.conf onto settings. The gateway's own settings take precedence.
- * A key that restricts access is applied, or stops the start.
+ * Under the RabbitMQ profile, maps RabbitMQ's variables and rabbitmq.conf onto settings. The gateway's own settings
+ * take precedence. A key that restricts access is applied, or stops the start.
  */
 
 import type { InitialLimits } from "@amqp/broker";
@@ -22,7 +22,10 @@ import { readSources, SUPPORTED_VARIABLES } from "./sources.ts";
 
 /** These addresses are always served, but only `/queue/NAME` creates its queue. */
 const OLD_ADDRESSES = "deprecated_features.permit.amqp_address_v1";
-/** Tools such as Aspire pin the node's name so that RabbitMQ finds its data again. The gateway finds its data under any name. */
+/**
+ * Tools such as Aspire pin the node's name so that RabbitMQ finds its data again. The gateway finds its data under any
+ * name.
+ */
 const NODE_NAME_VARIABLES = ["RABBITMQ_NODENAME", "RABBITMQ_USE_LONGNAME"];
 const DEFINITIONS_KEYS = ["load_definitions", "definitions.local.path", "management.load_definitions"];
 
@@ -37,7 +40,9 @@ const LIMITS: Readonly<Record<string, readonly [SettingName, (value: number) => 
   connection_max: ["maxConnections", (count) => Math.min(count, 10_000_000)],
 };
 
-/** Keys without an effect, and the remedy for each. The image's health checks find the ops port only in its variable. */
+/**
+ * Keys without an effect, and the remedy for each. The image's health checks find the ops port only in its variable.
+ */
 const REPLACED: Readonly<Record<string, string>> = {
   "prometheus.tcp.port": "set AMQP_OPS_PORT",
   "prometheus.tcp.listener": "set AMQP_OPS_PORT",

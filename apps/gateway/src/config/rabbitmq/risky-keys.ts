@@ -1,4 +1,7 @@
-/** RabbitMQ's settings that the gateway does not apply, although they protect messages or limit clients. Each raises a health warning. */
+/**
+ * RabbitMQ's settings that the gateway does not apply, although they protect messages or limit clients. Each raises a
+ * health warning.
+ */
 import type { Gathered } from "../sources/gather.ts";
 import type { Conf } from "./conf.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Reads RabbitMQ's settings in every syntax as keys of rabbitmq.conf. As in RabbitMQ, a later source overrides an earlier one:
- * rabbitmq.conf, advanced.config, rabbitmq.config, variables, Erlang's arguments.
+ * Reads RabbitMQ's settings in every syntax as keys of rabbitmq.conf. As in RabbitMQ, a later source overrides an
+ * earlier one: rabbitmq.conf, advanced.config, rabbitmq.config, variables, Erlang's arguments.
  */
 import { existsSync } from "node:fs";
 import { delimiter } from "node:path";
@@ -120,7 +120,10 @@ function interpolate(value: Given, env: Env): Given {
   return { ...value, text };
 }
 
-/** Applies RabbitMQ's list of enabled plugins. Only the trust store restricts access by being enabled. A plugin for logins also needs its key. */
+/**
+ * Applies RabbitMQ's list of enabled plugins. Only the trust store restricts access by being enabled. A plugin for
+ * logins also needs its key.
+ */
 function addPlugins(conf: Conf, list: string, place: string, warnings: string[]): void {
   for (const plugin of new Set(list.match(/\w+/g))) {
     const from = `the plugin ${plugin} in ${place}`;
@@ -130,8 +133,9 @@ function addPlugins(conf: Conf, list: string, place: string, warnings: string[])
 }
 
 /**
- * Judges the assignments of rabbitmq-env.conf. It is a shell script, so they are not applied. Returns the keys that can raise a
- * health warning, and the name of the node. @throws BadSetting
+ * Judges the assignments of rabbitmq-env.conf. It is a shell script, so they are not applied. Returns the keys that can
+ * raise a health warning, and the name of the node.
+ * @throws BadSetting
  */
 function readShellFile(file: Given, warnings: string[]): Conf {
   const reported: Conf = new Map();

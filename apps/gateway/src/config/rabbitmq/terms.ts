@@ -1,6 +1,6 @@
 /**
- * Translates Erlang terms into keys of rabbitmq.conf, the reverse of RabbitMQ's schema files. The keys are then applied and judged
- * as any others. A term stops the start if the table in restrictions.ts does not know its key.
+ * Translates Erlang terms into keys of rabbitmq.conf, the reverse of RabbitMQ's schema files. The keys are then applied
+ * and judged as any others. A term stops the start if the table in restrictions.ts does not know its key.
  */
 import { isDeepStrictEqual } from "node:util";
 import { BadSetting } from "../sources/gather.ts";
@@ -74,7 +74,10 @@ const FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
   [/^definitions\.local\.path$/, single],
 ];
 
-/** As in RabbitMQ, a term replaces the same key or list of rabbitmq.conf. `place`: the file or variable. @throws BadSetting */
+/**
+ * As in RabbitMQ, a term replaces the same key or list of rabbitmq.conf. `place`: the file or variable.
+ * @throws BadSetting
+ */
 export function applyTerms(conf: Conf, sections: Term, place: string): void {
   const translator = new Translator(conf, place);
   for (const [application, terms] of pairsOf(sections, place)) {

@@ -5,7 +5,10 @@ import { isLoopback } from "@amqp/util";
 import type { Gathered } from "../sources/gather.ts";
 import { bad, required, toggle } from "../sources/values.ts";
 
-/** Turns on Service Bus and TLS with the identity. The setting is left in the result only if it is on. @throws BadSetting */
+/**
+ * Turns on Service Bus and TLS with the identity. The setting is left in the result only if it is on.
+ * @throws BadSetting
+ */
 export function withDevelopmentIdentity({ serviceBusDevelopmentIdentity: setting, ...given }: Gathered): Gathered {
   if (setting === undefined || !toggle(setting)) return given;
   const host = required(given, "host");

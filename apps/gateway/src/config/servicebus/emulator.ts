@@ -43,7 +43,10 @@ const DEFAULT_NAMESPACE: object = {
   ],
 };
 
-/** Applies AMQP_SERVICEBUS_EMULATOR and EMULATOR_HTTP_PORT. The former is left in the result only if it is in force. @throws BadSetting */
+/**
+ * Applies AMQP_SERVICEBUS_EMULATOR and EMULATOR_HTTP_PORT. The former is left in the result only if it is in force.
+ * @throws BadSetting
+ */
 export function withEmulatorSettings(
   { serviceBusEmulator: mode, ...own }: Gathered,
   env: Machine["env"],

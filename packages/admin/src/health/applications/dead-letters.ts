@@ -1,4 +1,7 @@
-/** The rule for failed messages that nobody attends to. A rare bad message is what a dead-letter queue is for, and gets a hint. */
+/**
+ * The rule for failed messages that nobody attends to. A rare bad message is what a dead-letter queue is for, and gets
+ * a hint.
+ */
 import type { QueueReport } from "@amqp/broker";
 import { OBJECT_COST, Slices } from "@amqp/util";
 import { nameOf, type Trouble, trouble } from "../troubles.ts";

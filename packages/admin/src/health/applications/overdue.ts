@@ -1,6 +1,6 @@
 /**
- * The rule for delay queues whose messages each have their own expiration. Only the first message of a queue expires, so one long
- * delay holds back all shorter ones behind it.
+ * The rule for delay queues whose messages each have their own expiration. Only the first message of a queue expires,
+ * so one long delay holds back all shorter ones behind it.
  */
 import type { QueueReport } from "@amqp/broker";
 import { OBJECT_COST, Slices } from "@amqp/util";
@@ -9,7 +9,10 @@ import type { Finding, Periods } from "./finding.ts";
 import type { Roles } from "./roles.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** Resolves to the times at which the first messages of a queue expire by their own expiration, in milliseconds since the epoch. */
+/**
+ * Resolves to the times at which the first messages of a queue expire by their own expiration, in milliseconds since
+ * the epoch.
+ */
 export type ReadExpiries = (queue: string) => Promise<readonly number[]>;
 
 /** A delay queue that nothing has left since `since`. */

@@ -14,7 +14,9 @@ export interface Access {
   readonly elevated: Tags;
   /** Rights on objects of the path, checked before a costly body is read. The virtual host checks all rights later. */
   readonly needs?: Partial<Record<"queue" | "exchange" | "destination", "configure" | "write" | "read">>;
-  /** The route reports health. It answers without NATS, to the users that the gateway last saw, and must change nothing. */
+  /**
+   * The route reports health. It answers without NATS, to the users that the gateway last saw, and must change nothing.
+   */
   readonly isHealth?: true;
   /** A further reason to refuse, for any kind of user. */
   readonly denial?: (asker: Asker, api: Api) => string | undefined;

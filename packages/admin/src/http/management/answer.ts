@@ -1,4 +1,7 @@
-/** The responses of the management API in RabbitMQ's format: a status with a JSON body, or an error with `error` and `reason`. */
+/**
+ * The responses of the management API in RabbitMQ's format: a status with a JSON body, or an error with `error` and
+ * `reason`.
+ */
 import { isRefusal, type Refusal } from "@amqp/core/ports";
 
 export interface Answer {

@@ -73,7 +73,10 @@ function integerOf(query: URLSearchParams, name: string): number | undefined {
   return Number(text);
 }
 
-/** By a part of the name or of the name that a client gave its connection, or by a regular expression; the case does not matter. */
+/**
+ * By a part of the name or of the name that a client gave its connection, or by a regular expression; the case does not
+ * matter.
+ */
 async function filter(items: readonly Item[], query: URLSearchParams): Promise<readonly Item[]> {
   const wanted = query.get("name") ?? "";
   if (wanted === "") return items;

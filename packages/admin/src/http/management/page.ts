@@ -1,7 +1,7 @@
 /**
- * Serves the files of the management page, which apps/console/build.mjs builds. They are read and compressed on first request.
- * The content security policy allows no other source, so a name injected as markup could not load, run or send anything.
- * With single sign-on, the page's own script may also connect to the provider.
+ * Serves the files of the management page, which apps/console/build.mjs builds. They are read and compressed on first
+ * request. The content security policy allows no other source, so a name injected as markup could not load, run or send
+ * anything. With single sign-on, the page's own script may also connect to the provider.
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";

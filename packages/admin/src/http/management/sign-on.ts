@@ -1,6 +1,7 @@
 /**
- * The gateway's part of the page's single sign-on. A client's secret and token parameters stay here: the page sends its token
- * requests to the gateway, which adds them. These requests carry no login, so only the page's own grants and fields are forwarded.
+ * The gateway's part of the page's single sign-on. A client's secret and token parameters stay here: the page sends its
+ * token requests to the gateway, which adds them. These requests carry no login, so only the page's own grants and
+ * fields are forwarded.
  */
 import type { IncomingMessage } from "node:http";
 import type { OAuthOptions } from "@amqp/broker";

@@ -1,7 +1,7 @@
 /**
- * Reports as metrics in Prometheus's text format. The names are RabbitMQ's with another prefix, and with `rabbitmq` they are
- * its own, so that dashboards for it work. Values that all gateways on a stream share are reported only by the topology leader,
- * so every metric can be summed over gateways or workers.
+ * Reports as metrics in Prometheus's text format. The names are RabbitMQ's with another prefix, and with `rabbitmq`
+ * they are its own, so that dashboards for it work. Values that all gateways on a stream share are reported only by the
+ * topology leader, so every metric can be summed over gateways or workers.
  */
 
 import { hostname } from "node:os";

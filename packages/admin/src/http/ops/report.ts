@@ -1,4 +1,7 @@
-/** The health and statistics that a serving process reports. They are plain data, so a worker can send them to its parent. */
+/**
+ * The health and statistics that a serving process reports. They are plain data, so a worker can send them to its
+ * parent.
+ */
 
 import type {
   BrokerStatistics,

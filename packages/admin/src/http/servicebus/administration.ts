@@ -1,6 +1,7 @@
 /**
- * The administration API of Azure Service Bus: HTTP with Atom XML, as `ServiceBusAdministrationClient` speaks it in every
- * language. It authorizes a request, runs it on the broker, and answers as Azure does, since clients depend on the details.
+ * The administration API of Azure Service Bus: HTTP with Atom XML, as `ServiceBusAdministrationClient` speaks it in
+ * every language. It authorizes a request, runs it on the broker, and answers as Azure does, since clients depend on
+ * the details.
  *
  *   resource.ts       what the path names
  *   entity-xml.ts     queues, topics and subscriptions as XML; rule-xml.ts, rules

@@ -1,6 +1,6 @@
 /**
- * Answers of the administration API as Atom documents: one entity, a page of them, or an error. Clients take names from an
- * entry's title or from its id, whichever they prefer.
+ * Answers of the administration API as Atom documents: one entity, a page of them, or an error. Clients take names from
+ * an entry's title or from its id, whichever they prefer.
  */
 import { randomUUID } from "node:crypto";
 import { timeOf } from "./entity-xml.ts";

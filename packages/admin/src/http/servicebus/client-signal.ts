@@ -1,4 +1,7 @@
-/** Tells a request that its client has gone. A stop of the gateway does not count, because running requests are finished first. */
+/**
+ * Tells a request that its client has gone. A stop of the gateway does not count, because running requests are finished
+ * first.
+ */
 import type { ServerResponse } from "node:http";
 
 export function clientSignal(response: ServerResponse): AbortSignal {

@@ -1,6 +1,6 @@
 /**
- * Descriptions of queues, topics and subscriptions as XML, and back: the elements of each in the order in which Azure writes
- * them, which .NET's data contracts rely on.
+ * Descriptions of queues, topics and subscriptions as XML, and back: the elements of each in the order in which Azure
+ * writes them, which .NET's data contracts rely on.
  */
 import type { EntityKind, Properties } from "@amqp/broker";
 import type { AdministeredEntity, RuntimeCounts } from "@amqp/servicebus";

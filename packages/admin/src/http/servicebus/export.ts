@@ -1,6 +1,6 @@
 /**
- * Reads the entities of a namespace, in Azure or on another gateway, and writes them as the Config.json that the gateway and
- * Microsoft's emulator read.
+ * Reads the entities of a namespace, in Azure or on another gateway, and writes them as the Config.json that the
+ * gateway and Microsoft's emulator read.
  */
 import { createHmac } from "node:crypto";
 import type { Parameters, PropertyValue, RuleDescription } from "@amqp/broker";

@@ -1,6 +1,6 @@
 /**
- * `GET /health`, as Microsoft's emulator answers it: Testcontainers and other tools wait for it. The check stores a probe
- * message.
+ * `GET /health`, as Microsoft's emulator answers it: Testcontainers and other tools wait for it. The check stores a
+ * probe message.
  */
 import type { ServerResponse } from "node:http";
 import type { RunningBroker } from "@amqp/broker";

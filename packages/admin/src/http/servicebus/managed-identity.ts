@@ -1,6 +1,7 @@
 /**
- * A managed identity for development. It answers as the token endpoint of Azure App Service does, which `DefaultAzureCredential`
- * finds by two variables in every language. Its key is kept in a folder, so that restarts and workers accept the same tokens.
+ * A managed identity for development. It answers as the token endpoint of Azure App Service does, which
+ * `DefaultAzureCredential` finds by two variables in every language. Its key is kept in a folder, so that restarts and
+ * workers accept the same tokens.
  */
 import {
   createHash,

@@ -1,4 +1,7 @@
-/** Parses the path of an administration request. Queue and topic names may contain slashes, and all names are case-insensitive. */
+/**
+ * Parses the path of an administration request. Queue and topic names may contain slashes, and all names are
+ * case-insensitive.
+ */
 import { subscriptionPath } from "@amqp/servicebus";
 
 export type Resource =

@@ -1,6 +1,6 @@
 /**
- * Rules of subscriptions as XML, and back. Values keep the type that they were sent with, since clients of other languages read
- * them by it.
+ * Rules of subscriptions as XML, and back. Values keep the type that they were sent with, since clients of other
+ * languages read them by it.
  */
 import type { CorrelationFilter, Parameters, PropertyValue, RuleDescription } from "@amqp/broker";
 import type { Element } from "@xmldom/xmldom";

@@ -1,6 +1,6 @@
 /**
- * Writes XML from trees of plain values, and reads it as elements. Clients choose their own prefixes, so elements are matched
- * by local name.
+ * Writes XML from trees of plain values, and reads it as elements. Clients choose their own prefixes, so elements are
+ * matched by local name.
  */
 import { DOMImplementation, DOMParser, type Document, type Element, XMLSerializer } from "@xmldom/xmldom";
 
@@ -39,10 +39,15 @@ function toElement({ name, attributes, content }: Node, document: Document): Ele
 /** XML 1.0 2.11: that of 1.1 would change more characters of a text. */
 const normalizeLineEndings = (source: string): string => source.replace(/\r\n?/g, "\n");
 
-/** The limit per document. The parser's time grows with the square of the depth: 250 KB could keep it busy for minutes. */
+/**
+ * The limit per document. The parser's time grows with the square of the depth: 250 KB could keep it busy for minutes.
+ */
 export const MAX_TAGS = 4_000;
 
-/** The root element; undefined if the text is not XML, exceeds {@link MAX_TAGS}, or has a DOCTYPE, which only attackers send. */
+/**
+ * The root element; undefined if the text is not XML, exceeds {@link MAX_TAGS}, or has a DOCTYPE, which only attackers
+ * send.
+ */
 export function readXml(text: string): Element | undefined {
   if (text.split("<", MAX_TAGS + 2).length > MAX_TAGS + 1) return undefined;
   let isBroken = false;

@@ -15,7 +15,10 @@ import { CallsToWorker } from "./to-worker.ts";
 /** How long a stop waits for the answers to pending calls. */
 const STOP_TIMEOUT_MS = 2_000;
 const STOP_POLL_MS = 20;
-/** The shovel counts as blocked for this long after its destination last failed. A request without a service is retried sooner. */
+/**
+ * The shovel counts as blocked for this long after its destination last failed. A request without a service is retried
+ * sooner.
+ */
 const BLOCKED_MS = 3_000;
 
 const EVENTS_REMEDY = 'to carry one-way events, delete the shovel, and create it again with "nats-mode": "events"';

@@ -1,4 +1,7 @@
-/** Converts the headers of requests and answers: the listed ones, the count of crossings, and the error of a NATS service. */
+/**
+ * Converts the headers of requests and answers: the listed ones, the count of crossings, and the error of a NATS
+ * service.
+ */
 
 import { randomUUID } from "node:crypto";
 import { type FieldTable, getField, type Properties } from "@amqp/codec";
@@ -111,8 +114,8 @@ export class CallContent {
 }
 
 /**
- * An answer repeats the request's correlation id, or else its message id, as clients of AMQP 1.0 and JMS expect. A header keeps
- * an id of AMQP 1.0 that is not a short text.
+ * An answer repeats the request's correlation id, or else its message id, as clients of AMQP 1.0 and JMS expect. A
+ * header keeps an id of AMQP 1.0 that is not a short text.
  */
 function correlate({ correlationId, messageId, headers = [] }: Properties): {
   readonly correlationId: string | undefined;

@@ -1,6 +1,7 @@
 /**
- * Carries the requests in a queue to a NATS service, and publishes the answers to their `reply-to`. A request is acknowledged after
- * its answer is stored. It returns to its queue if the service cannot have run or the shovel stops, and is rejected after any other failure.
+ * Carries the requests in a queue to a NATS service, and publishes the answers to their `reply-to`. A request is
+ * acknowledged after its answer is stored. It returns to its queue if the service cannot have run or the shovel stops,
+ * and is rejected after any other failure.
  */
 
 import { setMaxListeners } from "node:events";

@@ -1,6 +1,6 @@
 /**
- * Carries the requests of NATS applications to AMQP workers, and the answers back. A caller's reply subject stays in this process's
- * memory, so no AMQP client ever names a subject.
+ * Carries the requests of NATS applications to AMQP workers, and the answers back. A caller's reply subject stays in
+ * this process's memory, so no AMQP client ever names a subject.
  */
 
 import { randomUUID } from "node:crypto";

@@ -1,4 +1,5 @@
-// The model's stream and bucket and those of a real nats-server get the same random steps, and must give the same answers.
+// The model's stream and bucket and those of a real nats-server get the same random steps, and must give the same
+// answers.
 
 import { randomOf } from "@amqp/harness/random.ts";
 import { type Bucket, openBucket } from "@amqp/topology";

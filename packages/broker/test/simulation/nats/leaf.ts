@@ -1,4 +1,5 @@
-// Reads single messages as a gateway behind a leaf node does: through the real client's direct gets, which a mirror may answer.
+// Reads single messages as a gateway behind a leaf node does: through the real client's direct gets, which a mirror may
+// answer.
 
 import type { WholeMessage } from "../../../../core/src/ports/jetstream.ts";
 import { requestWithinPayload } from "../../../../jetstream/src/api/leaf.ts";

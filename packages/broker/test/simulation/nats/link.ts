@@ -1,4 +1,5 @@
-// One gateway's two connections to the model of NATS. Each keeps its order, and loses what is on its way when it breaks.
+// One gateway's two connections to the model of NATS. Each keeps its order, and loses what is on its way when it
+// breaks.
 
 import type { RpcHandler } from "../../../../core/src/gateways/rpc.ts";
 import { JetStreamListeners } from "../../../../core/src/host/health.ts";

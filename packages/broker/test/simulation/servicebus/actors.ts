@@ -1,4 +1,5 @@
-// The applications: senders, workers that renew, settle and defer through any gateway, workers on sessions, and workers that delete.
+// The applications: senders, workers that renew, settle and defer through any gateway, workers on sessions, and workers
+// that delete.
 import {
   arrayOf,
   type Entries,
@@ -272,7 +273,10 @@ export class Worker extends Actor {
   }
 }
 
-/** Abandons with properties and only logs a refusal, as MassTransit does. It renews its credit only for settled deliveries. */
+/**
+ * Abandons with properties and only logs a refusal, as MassTransit does. It renews its credit only for settled
+ * deliveries.
+ */
 export class PrefetchingWorker extends Actor {
   async work(entity: string) {
     for (;;)
@@ -322,7 +326,9 @@ export class DeletingWorker extends Actor {
 }
 
 export class SessionWorker extends Actor {
-  /** Its credit says nothing about its jobs. It abandons no message, because the prefetched ones would overtake that. */
+  /**
+   * Its credit says nothing about its jobs. It abandons no message, because the prefetched ones would overtake that.
+   */
   readonly #prefetches = random.chance(0.4);
 
   async work(entity: string) {

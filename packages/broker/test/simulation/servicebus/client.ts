@@ -158,7 +158,10 @@ export class Client {
     );
   }
 
-  /** Keeps credit for so many messages beyond the one that is asked for. Returns the link's buffer, which is lost with the link. */
+  /**
+   * Keeps credit for so many messages beyond the one that is asked for. Returns the link's buffer, which is lost with
+   * the link.
+   */
   prefetch(link: Receiver, count: number): readonly IncomingDelivery[] {
     const buffer: IncomingDelivery[] = [];
     this.#prefetched.set(link, buffer);

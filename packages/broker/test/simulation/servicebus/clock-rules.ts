@@ -7,7 +7,10 @@ import { type BusGateway, BusSite } from "./site.ts";
 const HOUR_MS = 3_600_000;
 const JOB = { body: { type: "amqp-value", value: "job" } } as const;
 
-/** Runs a scenario on a gateway that shares its machine's clock with NATS. `step` resolves when the gateway knows the new time. */
+/**
+ * Runs a scenario on a gateway that shares its machine's clock with NATS. `step` resolves when the gateway knows the
+ * new time.
+ */
 async function withStep(stepMs: number, scenario: (gateway: BusGateway, step: () => Promise<void>) => Promise<void>) {
   const site = new BusSite({ Queues: [{ Name: "jobs", Properties: { LockDuration: "PT1M" } }], Topics: [] });
   await site.start();

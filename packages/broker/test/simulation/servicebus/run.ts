@@ -11,7 +11,9 @@ const FAULTS_FOR_MS = 25_000;
 const LONG_OUTAGE_MS = 400_000;
 const SHORTEST_LOCK_MS = 5_000;
 const DISTANT_NATS_MS = 50;
-/** The law of progress: an operation is answered before a background of B messages has passed this many times B more. */
+/**
+ * The law of progress: an operation is answered before a background of B messages has passed this many times B more.
+ */
 const PROGRESS_ROUNDS = 3;
 const SUBSCRIPTIONS = ["a", "b", "c", "d", "e"];
 
@@ -88,7 +90,10 @@ async function produce(world: World, send: (producer: Producer) => Promise<unkno
   }
 }
 
-/** Fills the storage so far that it takes no record of a settlement. The ballast leaves when the faults and `isNeeded` have ended. */
+/**
+ * Fills the storage so far that it takes no record of a settlement. The ballast leaves when the faults and `isNeeded`
+ * have ended.
+ */
 async function exhaustReserve(world: World, isNeeded = () => false) {
   const { nats } = world.site;
   const data = Buffer.alloc(Math.floor(STORAGE_LIMIT_BYTES * 0.98) - nats.stream.bytes);
@@ -152,7 +157,9 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
     void new PrefetchingWorker(world).work("orders");
     return [];
   },
-  /** Live messages wait behind more expired ones than a receiver can pass in one ack wait, while the storage is full. */
+  /**
+   * Live messages wait behind more expired ones than a receiver can pass in one ack wait, while the storage is full.
+   */
   async backlog(world) {
     const producer = new Producer(world);
     world.keptMessages = random.integer(220, 260);

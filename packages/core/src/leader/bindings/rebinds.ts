@@ -1,6 +1,7 @@
 /**
- * Shortens the record of a key that is bound and unbound again and again. Each round adds a closed interval, which the cleanup keeps
- * while the queue has an older message. Here, intervals without an unsettled message are dropped, and neighbours are joined.
+ * Shortens the record of a key that is bound and unbound again and again. Each round adds a closed interval, which the
+ * cleanup keeps while the queue has an older message. Here, intervals without an unsettled message are dropped, and
+ * neighbours are joined.
  */
 import { isDeepStrictEqual } from "node:util";
 import { type Binding, type Interval, living, type Queue } from "@amqp/topology";
@@ -9,7 +10,10 @@ import type { Held } from "../../ports/jetstream.ts";
 import { anyAbove } from "../../storage/stream-search.ts";
 import { type LeaderContext, queueLock } from "../context.ts";
 
-/** A binding is examined after this many rounds. A lower value keeps records shorter, and interrupts the queue more often. */
+/**
+ * A binding is examined after this many rounds. A lower value keeps records shorter, and interrupts the queue more
+ * often.
+ */
 const ROUNDS_PER_EXAMINATION = 16;
 /** Two intervals with more sequences between them stay apart, because each of those would have to be listed. */
 const MAX_GAP_SEQUENCES = 2_000;
@@ -26,7 +30,9 @@ export class Rebinds {
     this.#context = context;
   }
 
-  /** Shortens the records of a queue's repeated bindings. Must run outside the queue's mutex, which its owner may need. */
+  /**
+   * Shortens the records of a queue's repeated bindings. Must run outside the queue's mutex, which its owner may need.
+   */
   async shorten(name: string): Promise<void> {
     const queue = this.#context.topology.queue(name);
     if (queue?.state !== "ready" || this.#running.has(name)) return;
@@ -89,7 +95,10 @@ export class Rebinds {
     if (isUncertain || (await anyAbove(jetstream, filters, interval.from, interval.until))) kept.push(interval);
   }
 
-  /** Needs to see every sequence of the gap: a deleted message may have matched, and a lagging server could still deliver it. */
+  /**
+   * Needs to see every sequence of the gap: a deleted message may have matched, and a lagging server could still
+   * deliver it.
+   */
   async #neverHad(filters: readonly string[], above: number, upTo: number): Promise<boolean> {
     const length = upTo - above;
     if (length <= 0 || length > MAX_GAP_SEQUENCES) return length === 0;

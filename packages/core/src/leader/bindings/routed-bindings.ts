@@ -1,6 +1,6 @@
 /**
- * Writes and removes routed bindings. A record names the ids of both ends, so it stops applying when either is deleted, and no lock
- * is needed. The callers end each change with a barrier.
+ * Writes and removes routed bindings. A record names the ids of both ends, so it stops applying when either is deleted,
+ * and no lock is needed. The callers end each change with a barrier.
  */
 import type { Exchange, RoutedBinding, RoutedPlace, Stored } from "@amqp/topology";
 import { type LeaderContext, retryConflicts } from "../context.ts";

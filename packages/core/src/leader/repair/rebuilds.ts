@@ -1,6 +1,6 @@
 /**
- * Checks consumers that NATS may have lost, a few at a time: first those of queues that are in use. The others can wait, because a queue
- * without a consumer keeps its messages, and a request for it moves it ahead.
+ * Checks consumers that NATS may have lost, a few at a time: first those of queues that are in use. The others can
+ * wait, because a queue without a consumer keeps its messages, and a request for it moves it ahead.
  */
 
 import { TaskStatus } from "@amqp/jetstream/util";

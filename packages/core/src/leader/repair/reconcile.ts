@@ -1,9 +1,9 @@
 /**
  * A new leader's first task: it reconciles the records with the stream's consumers, from any state that a crash left.
  *
- * It finishes interrupted declares, deletes and unbinds, deletes exclusive queues whose owner is gone (and transient ones
- * when all gateways were stopped), corrects every consumer's filters, and learns who is subscribed. Consumers without a record
- * are left to `cleanup.ts`: the record may still come.
+ * It finishes interrupted declares, deletes and unbinds, deletes exclusive queues whose owner is gone (and transient
+ * ones when all gateways were stopped), corrects every consumer's filters, and learns who is subscribed. Consumers
+ * without a record are left to `cleanup.ts`: the record may still come.
  */
 
 import { untilDone } from "@amqp/jetstream/util";
@@ -49,8 +49,8 @@ export interface ReconcileParts {
 }
 
 /**
- * Reconciles all records, and with the verdict `restart` deletes the non-durable ones. Resolves to the queues that may have lost a
- * consumer in memory, for which nobody has to wait.
+ * Reconciles all records, and with the verdict `restart` deletes the non-durable ones. Resolves to the queues that may
+ * have lost a consumer in memory, for which nobody has to wait.
  */
 export async function reconcile(parts: ReconcileParts, restart: Verdict | undefined): Promise<readonly Queue[]> {
   const { context } = parts;
@@ -95,7 +95,9 @@ export async function reconcile(parts: ReconcileParts, restart: Verdict | undefi
   return lost;
 }
 
-/** `isLost`: the queue is reconciled without a consumer. `needsCheck`: its consumer is rebuilt or deleted afterwards. */
+/**
+ * `isLost`: the queue is reconciled without a consumer. `needsCheck`: its consumer is rebuilt or deleted afterwards.
+ */
 function assess(queue: Queue, state: ConsumerState | undefined): { isLost: boolean; needsCheck: boolean } {
   const { kind } = storageOf(queue);
   switch (kind) {
@@ -110,8 +112,8 @@ function assess(queue: Queue, state: ConsumerState | undefined): { isLost: boole
 }
 
 /**
- * Retries a queue whose consumer has no leader, or could not be repaired, while the other queues proceed. Its mutex is held
- * until then, so that nothing changes the queue first.
+ * Retries a queue whose consumer has no leader, or could not be repaired, while the other queues proceed. Its mutex is
+ * held until then, so that nothing changes the queue first.
  */
 async function reconcileLater(parts: ReconcileParts, queue: Queue, restart: Verdict | undefined): Promise<void> {
   const { context } = parts;
@@ -156,7 +158,8 @@ async function reconcileQueue(
   // A declaration that began before this gateway lost the lead, and has it again, may have made the consumer since.
   const state = listed === "lost" ? undefined : listed?.queueId === id ? listed : await repair.stateOf(queue);
   const isLost = state === undefined || state.queueId !== queue.id;
-  // An earlier leader's late write can leave an empty level behind. One with messages is kept: its queue's record may be lost.
+  // An earlier leader's late write can leave an empty level behind. One with messages is kept: its queue's record may
+  // be lost.
   const isStray =
     queue.level !== undefined &&
     topology.queue(queue.level.queue)?.id !== queue.level.queueId &&

@@ -1,6 +1,6 @@
 /**
- * Answers nats-server's auth callout. The gateway connects with a random ticket, and the answer gives that connection its
- * permissions, so users change without a reload of the server. Every other login is refused.
+ * Answers nats-server's auth callout. The gateway connects with a random ticket, and the answer gives that connection
+ * its permissions, so users change without a reload of the server. Every other login is refused.
  */
 import { randomBytes } from "node:crypto";
 import { type Msg, type NatsConnection, nkeys, type Subscription } from "@nats-io/nats-core";
@@ -65,7 +65,8 @@ export class AuthCallout {
     } = request;
     const ticket = this.#tickets.get(token);
     if (ticket === undefined) {
-      // An empty answer refuses. A ticket may be another worker's; if none answers, the server refuses it after its timeout.
+      // An empty answer refuses. A ticket may be another worker's; if none answers, the server refuses it after its
+      // timeout.
       if (!token.startsWith(TICKET_PREFIX)) message.respond();
       return;
     }

@@ -1,9 +1,9 @@
 /**
  * Finds the permissions of a NATS user by trying them on its own connection.
  *
- * No attempt can change anything: a write to the bucket expects an impossible sequence, a pull has room for no message, and an
- * acknowledgement names a delivery that never happened. The server answers a permitted attempt, and reports a violation
- * otherwise.
+ * No attempt can change anything: a write to the bucket expects an impossible sequence, a pull has room for no message,
+ * and an acknowledgement names a delivery that never happened. The server answers a permitted attempt, and reports a
+ * violation otherwise.
  */
 
 import {
@@ -110,7 +110,9 @@ export class NatsPermissions implements Permissions {
     return answer.json<UserInfo>();
   }
 
-  /** Nobody answers for a queue without a consumer, but the server reports a violation before it answers the next ping. */
+  /**
+   * Nobody answers for a queue without a consumer, but the server reports a violation before it answers the next ping.
+   */
   #deniedRead(subject: string, payload: string): Promise<string | undefined> {
     const { connection, timeoutMs } = this.#options;
     const attempt = (): Promise<unknown> => {

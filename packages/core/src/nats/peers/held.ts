@@ -1,4 +1,7 @@
-/** Encodes a queue's unsettled sequences as one NATS message: JSON, or compressed distances if that would exceed `max_payload`. */
+/**
+ * Encodes a queue's unsettled sequences as one NATS message: JSON, or compressed distances if that would exceed
+ * `max_payload`.
+ */
 import { gunzipSync, gzipSync } from "node:zlib";
 import type { Held } from "../../ports/jetstream.ts";
 

@@ -1,8 +1,8 @@
 /**
  * Direct replies as NATS messages that no stream stores: `_AMQP.<bucket>.[@<org>.]$reply.<process>.<client>`.
  *
- * The payload is the body, and the properties are in the same header as in the stream. A request without a payload asks whether
- * the client exists.
+ * The payload is the body, and the properties are in the same header as in the stream. A request without a payload asks
+ * whether the client exists.
  */
 import { Buffer } from "node:buffer";
 import { headers, type NatsConnection } from "@nats-io/nats-core";

@@ -3,8 +3,8 @@
  *
  * The frames between a queue's owner and the other gateways go to `_AMQP.<bucket>.[@<org>.]$queues.<gateway>`.
  *
- * All gateways on a stream, of every tenant, also hear the leader that trims it. It names the queues that have lost their consumers
- * on `_AMQP.<bucket>.$trimmed`, and asks for a queue's unsettled messages on `$held`.
+ * All gateways on a stream, of every tenant, also hear the leader that trims it. It names the queues that have lost
+ * their consumers on `_AMQP.<bucket>.$trimmed`, and asks for a queue's unsettled messages on `$held`.
  */
 import { Buffer } from "node:buffer";
 import { type Connection, isNoResponders, isTimeout, sharedBy } from "@amqp/jetstream/internal";
@@ -53,7 +53,10 @@ export class NatsRpc implements GatewayRpc {
   readonly #pages: Map<number, Buffer[]> = new Map();
   #lastPagedId = 0;
 
-  /** `within`: a tenant's part of the subject, `@acme.`; empty without a tenant. Frames take `delivering`, so that they do not delay the leases. */
+  /**
+   * `within`: a tenant's part of the subject, `@acme.`; empty without a tenant. Frames take `delivering`, so that they
+   * do not delay the leases.
+   */
   constructor(connection: NatsConnection, bucket: string, within = "", delivering: NatsConnection = connection) {
     this.#connection = connection;
     this.#delivering = delivering;

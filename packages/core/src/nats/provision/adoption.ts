@@ -1,8 +1,9 @@
 /**
- * Decides which bucket may adopt a message stream without a recorded owner: one of an earlier release, or one made by hand.
+ * Decides which bucket may adopt a message stream without a recorded owner: one of an earlier release, or one made by
+ * hand.
  *
- * The stream belongs to the bucket that records its queues, by name and id. If no bucket does, it belongs to the one that a
- * gateway wrote last. All gateways reach the same answer; where there is no evidence at all, a lock decides.
+ * The stream belongs to the bucket that records its queues, by name and id. If no bucket does, it belongs to the one
+ * that a gateway wrote last. All gateways reach the same answer; where there is no evidence at all, a lock decides.
  */
 import {
   Code,
@@ -70,7 +71,8 @@ export async function withAdoptionLock(
         `stream ${stream} is being adopted by a gateway with another AMQP_BUCKET: use the same bucket, or another NATS account`,
       );
     }
-    // A stream without room for a consumer must still open, so that its queues can be consumed. They are the evidence then.
+    // A stream without room for a consumer must still open, so that its queues can be consumed. They are the evidence
+    // then.
   }
   await adopt();
   // If this fails, the lock expires.

@@ -1,6 +1,6 @@
 /**
- * Moves the leaders of a deployment's streams and consumers off the ends of a broken link. The server at the other end does not hear
- * such a leader, and deposes it every few seconds, until a third server happens to win the election.
+ * Moves the leaders of a deployment's streams and consumers off the ends of a broken link. The server at the other end
+ * does not hear such a leader, and deposes it every few seconds, until a third server happens to win the election.
  */
 
 import {
@@ -17,7 +17,9 @@ import { deploymentStreams } from "./deployment-streams.ts";
 import { serviceBusStream } from "./specs.ts";
 
 const MAX_CONCURRENT_STREAMS = 8;
-/** A server that does not hear a leader deposes it after 4 to 9 s. These bounds leave a margin for one failed election. */
+/**
+ * A server that does not hear a leader deposes it after 4 to 9 s. These bounds leave a margin for one failed election.
+ */
 const MIN_TERM_MS = 3_000;
 const MAX_TERM_MS = 20_000;
 
@@ -33,7 +35,10 @@ export class LeaderMover {
   readonly #moved: Map<string, Set<string>> = new Map();
   readonly #busyStreams: Set<string> = new Set();
 
-  /** @param suspect called when a leader has lasted only for seconds, which is all that a third server sees of a broken link */
+  /**
+   * @param suspect called when a leader has lasted only for seconds, which is all that a third server sees of a broken
+   * link
+   */
   constructor(requests: Requests, deployment: Deployment, suspect: () => void) {
     this.#requests = requests;
     this.#deployment = deployment;

@@ -1,4 +1,7 @@
-/** The names, subjects and settings of side streams. They share the owner, replicas and placement of their message stream. */
+/**
+ * The names, subjects and settings of side streams. They share the owner, replicas and placement of their message
+ * stream.
+ */
 
 import { type AccountLimits, ownerOf, type StreamSettings, type StreamSpec } from "@amqp/jetstream";
 import { fittedName } from "@amqp/jetstream/util";
@@ -84,7 +87,10 @@ function sideSpec({ name, subject }: SideAddress, parent: StreamSettings, descri
   };
 }
 
-/** Retention is not protective: only the topology leader sets it, so that a gateway with an older policy cannot shorten it. */
+/**
+ * Retention is not protective: only the topology leader sets it, so that a gateway with an older policy cannot shorten
+ * it.
+ */
 export function queueSpec(
   address: SideAddress,
   parent: StreamSettings,

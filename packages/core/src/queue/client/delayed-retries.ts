@@ -30,7 +30,10 @@ export class DelayedRetries {
     return (this.#policy?.retryType ?? "disabled") !== "disabled";
   }
 
-  /** Delays the return of a delivery. False if the delivery returns at once. Otherwise it stays unacknowledged until its delayed copy is stored. */
+  /**
+   * Delays the return of a delivery. False if the delivery returns at once. Otherwise it stays unacknowledged until its
+   * delayed copy is stored.
+   */
   delay(delivery: UnackedDelivery, outcome: "requeue" | "release"): boolean {
     const { retryLater } = this.#context;
     const delayMs = delayOf(this.#policy, outcome, delivery.deliveryCount);

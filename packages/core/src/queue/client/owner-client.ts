@@ -1,6 +1,6 @@
 /**
- * A gateway's session with the owner of a queue, in this process or another one. It finds the owner when it is first needed, and
- * joins again whenever the session may have lost something. Requests are repeated in the new session.
+ * A gateway's session with the owner of a queue, in this process or another one. It finds the owner when it is first
+ * needed, and joins again whenever the session may have lost something. Requests are repeated in the new session.
  */
 import type { Queue } from "@amqp/topology";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
@@ -116,13 +116,19 @@ export class OwnerClient {
     this.#schedule();
   }
 
-  /** Until {@link endSlices}, the owner delivers nothing and gets no request, so that many settlements take effect as one. */
+  /**
+   * Until {@link endSlices}, the owner delivers nothing and gets no request, so that many settlements take effect as
+   * one.
+   */
   beginSlices(): void {
     this.#heldBack = [];
     this.send({ type: "slicing", isSlicing: true });
   }
 
-  /** Delays the next slice until a remote owner has caught up. It would otherwise read many slices in one turn, and flood NATS. */
+  /**
+   * Delays the next slice until a remote owner has caught up. It would otherwise read many slices in one turn, and
+   * flood NATS.
+   */
   paceSlices(): void {
     if (this.#session?.link !== undefined) this.#context.slices.hold(() => this.request("ping", "pace"));
   }
@@ -145,7 +151,10 @@ export class OwnerClient {
     if (this.#session !== undefined) this.#schedule();
   }
 
-  /** `take` turns the answer and its deliveries into the result, in the tick of their arrival. After `signal`, it is not sent again. */
+  /**
+   * `take` turns the answer and its deliveries into the result, in the tick of their arrival. After `signal`, it is not
+   * sent again.
+   */
   request<O extends Operation, T = Answer<O>>(
     operation: O,
     request: Request<O>,

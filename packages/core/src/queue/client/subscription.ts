@@ -65,7 +65,8 @@ export class LocalSubscription implements CreditWaiter {
   }
 
   credited({ isWindow }: Credit): void {
-    // Thousands of subscriptions may share a socket's window. One that has credit left reports more after its next delivery.
+    // Thousands of subscriptions may share a socket's window. One that has credit left reports more after its next
+    // delivery.
     if (isWindow && this.#reported.allowed > this.received) return;
     this.#woken(this);
   }
@@ -86,7 +87,10 @@ export class LocalSubscription implements CreditWaiter {
     this.#reported = NOTHING_REPORTED;
   }
 
-  /** As `#hasChanged`, apart from the size of an open window, which follows the deliveries of all subscriptions on its socket. */
+  /**
+   * As `#hasChanged`, apart from the size of an open window, which follows the deliveries of all subscriptions on its
+   * socket.
+   */
   isOutdated(mayReceive: boolean): boolean {
     if (!this.#hasChanged(mayReceive)) return false;
     const { allowed, isPaced, generation } = this.#reported;
@@ -114,7 +118,8 @@ export class LocalSubscription implements CreditWaiter {
     const { generation, received } = this;
     const capacity = this.#capacity;
     const isPaced = this.#isPaced;
-    // A new owner learns how long the consumer has waited, or it would drop the messages with a time to live of 0 from its takeover.
+    // A new owner learns how long the consumer has waited, or it would drop the messages with a time to live of 0 from
+    // its takeover.
     const isFirst = this.#reported === NOTHING_REPORTED;
     const at =
       isFirst && this.#creditedAt !== undefined ? Math.floor(now - (this.#clock.elapsed() - this.#creditedAt)) : now;

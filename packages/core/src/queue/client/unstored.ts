@@ -1,6 +1,6 @@
 /**
- * Keeps the acknowledgements and rejections of this gateway's clients until the queue's owner has confirmed that NATS has them.
- * An owner can end with any number of them in no checkpoint, so each join reports them all.
+ * Keeps the acknowledgements and rejections of this gateway's clients until the queue's owner has confirmed that NATS
+ * has them. An owner can end with any number of them in no checkpoint, so each join reports them all.
  */
 import type { JoinEvent, SettleEvent } from "../protocol.ts";
 import type { OwnerClient } from "./owner-client.ts";

@@ -1,4 +1,7 @@
-/** Follows a level's stored messages with a cursor and records their sizes, for length limits that are too large to keep in memory. */
+/**
+ * Follows a level's stored messages with a cursor and records their sizes, for length limits that are too large to keep
+ * in memory.
+ */
 
 import { Fetch, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";

@@ -1,4 +1,7 @@
-/** Keeps the stored checkpoint of one level up to date. A refused checkpoint never stops the queue: it can only cause repeats. */
+/**
+ * Keeps the stored checkpoint of one level up to date. A refused checkpoint never stops the queue: it can only cause
+ * repeats.
+ */
 import { TaskStatus } from "@amqp/jetstream/util";
 import { JetStreamUnavailable, type PublishOutcome } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
@@ -51,7 +54,10 @@ export class CheckpointWriter {
     return await (this.#latest?.changes === changes ? this.#latest.isStored : this.write({ isSynced: false }));
   }
 
-  /** For an answer that vouches for the settlements until now: waits through an outage. False if NATS has no room for them. */
+  /**
+   * For an answer that vouches for the settlements until now: waits through an outage. False if NATS has no room for
+   * them.
+   */
   async secure(): Promise<boolean> {
     const { clock, jetstream } = this.#parts;
     const deadline = clock.elapsed() + jetstream.outageTimeoutMs;
@@ -89,7 +95,10 @@ export class CheckpointWriter {
     return isStored;
   }
 
-  /** Precedes the first pull from a consumer that has forgotten deliveries, after which the next owner could not tell that. */
+  /**
+   * Precedes the first pull from a consumer that has forgotten deliveries, after which the next owner could not tell
+   * that.
+   */
   async flagged(delivered: number): Promise<void> {
     const { flaggedUpTo, highestDelivered, progress } = this.#level;
     if (Math.max(flaggedUpTo, highestDelivered) > Math.max(delivered, progress.stored.seenUpTo))

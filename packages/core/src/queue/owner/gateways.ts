@@ -1,4 +1,7 @@
-/** The gateways that have joined an owner: their sessions, a new owner's wait for their reports, and the eviction of dead ones. */
+/**
+ * The gateways that have joined an owner: their sessions, a new owner's wait for their reports, and the eviction of
+ * dead ones.
+ */
 import { TaskStatus } from "@amqp/jetstream/util";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { shownName } from "../../ports/shown-name.ts";
@@ -7,7 +10,9 @@ import { Gateway as JoinedGateway } from "../state/entities.ts";
 import type { Gateway } from "../state/view.ts";
 import type { OwnerParts } from "./parts.ts";
 
-/** Bytes of deliveries that may be on their way to another process. NATS disconnects a client that falls too far behind. */
+/**
+ * Bytes of deliveries that may be on their way to another process. NATS disconnects a client that falls too far behind.
+ */
 export const WINDOW_BYTES: number = 4 * 1024 * 1024;
 const SUMMON_INTERVAL_MS = 500;
 
@@ -28,7 +33,9 @@ export class Session {
   #sentBytes = 0;
   #receivedBytes = 0;
 
-  /** `deliver`: within this process, a consumer gets a message at once, or refuses it before the next one is dispatched. */
+  /**
+   * `deliver`: within this process, a consumer gets a message at once, or refuses it before the next one is dispatched.
+   */
   constructor(
     gatewayId: string,
     send: (events: readonly OwnerEvent[]) => void,
@@ -98,7 +105,10 @@ export class Gateways {
     this.#status = new TaskStatus({ name: "recovery", failure, fields: { queue: shownName(queue) }, log: parts.log });
   }
 
-  /** Whether a gateway is in the middle of its settlements. A message that is delivered now could overtake requeued ones. */
+  /**
+   * Whether a gateway is in the middle of its settlements. A message that is delivered now could overtake requeued
+   * ones.
+   */
   get areSlicing(): boolean {
     for (const { isSlicing } of this.sessions.values()) if (isSlicing) return true;
     return false;

@@ -1,10 +1,10 @@
 /**
- * What an owner knows that JetStream does not: which messages clients have seen, their failures, their amended properties, and which
- * of them wait to become dead letters.
+ * What an owner knows that JetStream does not: which messages clients have seen, their failures, their amended
+ * properties, and which of them wait to become dead letters.
  *
- * A handover names the consumer sequence at which its owner stopped. If the next owner finds another one, a third has read the
- * queue in between, and every message that JetStream has delivered counts as seen. A rebuilt consumer counts its sequences from
- * zero again, so the handover also names the creation of a consumer in memory.
+ * A handover names the consumer sequence at which its owner stopped. If the next owner finds another one, a third has
+ * read the queue in between, and every message that JetStream has delivered counts as seen. A rebuilt consumer counts
+ * its sequences from zero again, so the handover also names the creation of a consumer in memory.
  */
 import type { Handover } from "@amqp/topology";
 import type { ConsumerState } from "../../ports/jetstream.ts";
@@ -13,7 +13,10 @@ import { MAX_FAILURE_COUNTS } from "../state/progress.ts";
 import type { Mark } from "../state/queue-state.ts";
 import type { Level, StateView } from "../state/view.ts";
 
-/** Builds the handover. `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has all acknowledgements and checkpoints. */
+/**
+ * Builds the handover. `stoppedAt`: the consumer sequence of each level; `isExact`: JetStream has all acknowledgements
+ * and checkpoints.
+ */
 export function toHandover(
   { name: queue, id: queueId }: { readonly name: string; readonly id: number },
   state: StateView,

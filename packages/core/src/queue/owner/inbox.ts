@@ -1,6 +1,6 @@
 /**
- * Keeps an owner's events in order while a gateway with many deliveries joins or is evicted. That work is sliced, and the state is
- * incomplete between its slices, so the owner neither reads nor delivers until it has ended.
+ * Keeps an owner's events in order while a gateway with many deliveries joins or is evicted. That work is sliced, and
+ * the state is incomplete between its slices, so the owner neither reads nor delivers until it has ended.
  */
 import { Fifo, type Slices } from "@amqp/util";
 

@@ -1,6 +1,6 @@
 /**
- * Length limits. The state enforces `drop-head` on what it knows of; here it learns of the rest. Under `reject-publish`, a gateway
- * stores messages only within the room that it has reserved here.
+ * Length limits. The state enforces `drop-head` on what it knows of; here it learns of the rest. Under
+ * `reject-publish`, a gateway stores messages only within the room that it has reserved here.
  */
 import { dropHeadLimit } from "../../policies/effective.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
@@ -18,7 +18,10 @@ const MARGIN: Size = { messages: 1_000, bytes: 1024 * 1024 };
 /** A full queue is counted again while a consumer has credit, because its messages are about to be delivered. */
 const MAX_RECOUNTS = 20;
 const RECOUNT_DELAY_MS = 5;
-/** Reading a backlog again is followed by a pause of this multiple of its duration, because a count can be too low by chance. */
+/**
+ * Reading a backlog again is followed by a pause of this multiple of its duration, because a count can be too low by
+ * chance.
+ */
 const REREAD_PAUSE_FACTOR = 10;
 
 interface Reservation {
@@ -77,8 +80,8 @@ export class Limits {
   }
 
   /**
-   * Replaces the gateway's reservation; it has stored all messages of the previous one. `isAll`: there is no more room, so what does
-   * not fit is to be rejected.
+   * Replaces the gateway's reservation; it has stored all messages of the previous one. `isAll`: there is no more room,
+   * so what does not fit is to be rejected.
    */
   reserve(
     gateway: Gateway,
@@ -134,7 +137,10 @@ export class Limits {
       throw new JetStreamUnavailable("another gateway does not release its share of a queue's length limit");
   }
 
-  /** Measures the queue as far as the limits need it. A size above `allowed` causes a refusal, so it excludes expired heads. */
+  /**
+   * Measures the queue as far as the limits need it. A size above `allowed` causes a refusal, so it excludes expired
+   * heads.
+   */
   async #size(allowed: Size): Promise<Size> {
     const { state } = this.#parts;
     const end = new StreamEnd(this.#parts);

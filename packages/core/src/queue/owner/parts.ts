@@ -9,11 +9,15 @@ export interface OwnerParts extends QueueContext {
   readonly acks: RecentAcks;
   /** Checked after each step of the state. */
   readonly conditions: Conditions;
-  /** Whether this owner may pull and acknowledge in this tick: it has not ended, and has its lease and its connection. */
+  /**
+   * Whether this owner may pull and acknowledge in this tick: it has not ended, and has its lease and its connection.
+   */
   isActive(): boolean;
   hasEnded(): boolean;
   /** Schedules a step of the state. */
   changed(): void;
-  /** Resolves after a step in which the queue was served. Rejects if there is none for longer than an election takes. */
+  /**
+   * Resolves after a step in which the queue was served. Rejects if there is none for longer than an election takes.
+   */
   serving(): Promise<void>;
 }

@@ -1,4 +1,7 @@
-/** The owner's one interface to the storage of a priority level. `consumer/` implements it on the level's JetStream consumer, and `reader/` on the gateway's reader. */
+/**
+ * The owner's one interface to the storage of a priority level. `consumer/` implements it on the level's JetStream
+ * consumer, and `reader/` on the gateway's reader.
+ */
 
 import type { ReaderPosition } from "../../ports/checkpoint.ts";
 import type { Settlement } from "../../ports/jetstream.ts";
@@ -28,14 +31,19 @@ export interface LevelStorage {
   readonly arrivals: number;
   /** Reads what the state demands. To be called after each step in which the queue is served. */
   request(): void;
-  /** A publisher has the confirm of a message of this level up to that sequence. Lower levels wait until it has arrived. */
+  /**
+   * A publisher has the confirm of a message of this level up to that sequence. Lower levels wait until it has arrived.
+   */
   confirmed?(upTo: number): void;
   /** That message may not have arrived yet. */
   readonly lacksConfirmed?: boolean;
   settle(entry: Entry, how: Settlement): void;
   /** Resolves when NATS has processed the settlements until now. */
   settled(): Promise<void>;
-  /** Purges a long backlog without reading it, if that can begin before the deadline. Resolves to the number of its messages. */
+  /**
+   * Purges a long backlog without reading it, if that can begin before the deadline. Resolves to the number of its
+   * messages.
+   */
   skip(upTo: number, deadline: number): Promise<number>;
   bindingChanged(): void;
   /** Runs once a second. */
@@ -43,7 +51,10 @@ export interface LevelStorage {
 
   // Counting the ready messages.
 
-  /** `expired`: the first one has expired, and has to arrive before the next attempt. `isQuick`: it may miss the last milliseconds. */
+  /**
+   * `expired`: the first one has expired, and has to arrive before the next attempt. `isQuick`: it may miss the last
+   * milliseconds.
+   */
   count(end: StreamEnd, isQuick: boolean): Promise<number | "expired">;
   /** The stream's end, if the level gets every new message without asking. */
   readonly followedEnd?: number | undefined;
@@ -76,7 +87,9 @@ export interface LevelStorage {
   unreadable(entry: Entry): void;
   /** Resolves when nothing more can arrive before the next request, to whether it was reading. */
   pause(): Promise<boolean>;
-  /** Undefined if NATS may lack settlements. `isCutOff`: the pause has left messages that the next owner must recover. */
+  /**
+   * Undefined if NATS may lack settlements. `isCutOff`: the pause has left messages that the next owner must recover.
+   */
   finalMark(
     wasReading: boolean,
   ): Promise<{ readonly mark: number | undefined; readonly isCutOff: boolean } | undefined>;

@@ -1,4 +1,7 @@
-/** The sequences and body sizes of messages that are stored and have not arrived, in order. Only length limits need them. */
+/**
+ * The sequences and body sizes of messages that are stored and have not arrived, in order. Only length limits need
+ * them.
+ */
 import { Fifo } from "@amqp/util";
 
 export class Backlog {

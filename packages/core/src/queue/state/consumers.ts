@@ -74,8 +74,8 @@ export class Consumers {
   }
 
   /**
-   * Chooses the single active consumer. One that is outranked gets no more messages, and is replaced when it has settled its
-   * deliveries. An exclusive consumer likewise waits for a predecessor whose gateway has died.
+   * Chooses the single active consumer. One that is outranked gets no more messages, and is replaced when it has
+   * settled its deliveries. An exclusive consumer likewise waits for a predecessor whose gateway has died.
    */
   elect(): void {
     if (!this.#isElected) this.#rank();

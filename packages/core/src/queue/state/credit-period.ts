@@ -1,4 +1,7 @@
-/** The period in which some consumer has had credit without a break. A message with a time to live of 0 must be stored within it. */
+/**
+ * The period in which some consumer has had credit without a break. A message with a time to live of 0 must be stored
+ * within it.
+ */
 import { offsetMs, type Times } from "../clock.ts";
 
 export class CreditPeriod {

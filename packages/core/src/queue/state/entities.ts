@@ -1,4 +1,6 @@
-/** What the state of a queue consists of: messages in priority levels, and the consumers and gateways that hold them. */
+/**
+ * What the state of a queue consists of: messages in priority levels, and the consumers and gateways that hold them.
+ */
 import { Fifo } from "@amqp/util";
 import type { DiscardedMessage } from "../../ports/discards.ts";
 import type { DeathReason, Properties } from "../../ports/message.ts";
@@ -103,16 +105,23 @@ export class Level {
   pending: number = 0;
   /** How many ready messages the running operations need. */
   asked: number = 0;
-  /** How many the consumers leave to the running gets and drains, which would otherwise wait for the end of a backlog. */
+  /**
+   * How many the consumers leave to the running gets and drains, which would otherwise wait for the end of a backlog.
+   */
   reserved: number = 0;
   /** The running gets and drains, including those that have reserved nothing yet. */
   takers: number = 0;
   /** A message up to this sequence may have been delivered under an earlier owner. */
   flaggedUpTo: number = 0;
-  /** A message up to this sequence may even have been acknowledged, before a crash or a restore lost the record of that. */
+  /**
+   * A message up to this sequence may even have been acknowledged, before a crash or a restore lost the record of that.
+   */
   suspectUpTo: number = 0;
   highestDelivered: number = 0;
-  /** The previous owner handed over all counts. Otherwise those of JetStream stand in, which include the pulls of takeovers. */
+  /**
+   * The previous owner handed over all counts. Otherwise those of JetStream stand in, which include the pulls of
+   * takeovers.
+   */
   knowsCounts: boolean = false;
   /** Messages up to these sequences are removed when they arrive. */
   overflowUpTo: number = 0;
@@ -128,8 +137,8 @@ export class Level {
   }
 
   /**
-   * Describes a pair of sequences that is out of order. No other pair has a fixed order: a rebuilt consumer moves the position back, and a
-   * purge or a length limit runs ahead of it.
+   * Describes a pair of sequences that is out of order. No other pair has a fixed order: a rebuilt consumer moves the
+   * position back, and a purge or a length limit runs ahead of it.
    */
   get disorder(): string | undefined {
     const { suspectUpTo, flaggedUpTo, position, consumer } = this;
@@ -175,7 +184,9 @@ export class Level {
     this.consumer.replaysUpTo = Math.max(this.consumer.replaysUpTo, upTo);
   }
 
-  /** JetStream has told how many messages follow the position. Unless a pull `isWatching`, new ones would go unnoticed. */
+  /**
+   * JetStream has told how many messages follow the position. Unless a pull `isWatching`, new ones would go unnoticed.
+   */
   announced(pending: number, { isWatching }: { isWatching: boolean }): void {
     this.pending = pending;
     this.hasMore = pending > 0 || !isWatching;

@@ -34,7 +34,10 @@ export class GatewayEvents {
     this.#parts = parts;
   }
 
-  /** Replaces what was known of the gateway with its report. Yields between deliveries, where the caller may end a slice. */
+  /**
+   * Replaces what was known of the gateway with its report. Yields between deliveries, where the caller may end a
+   * slice.
+   */
   *join(gateway: Gateway, { consumers, held, acknowledged, settled, highest }: JoinEvent): Generator<void> {
     const { unsettled, acks, clock } = this.#parts;
     for (const consumer of [...gateway.consumers.values()]) this.#parts.consumers.remove(consumer);
@@ -170,7 +173,9 @@ export class GatewayEvents {
     return entry;
   }
 
-  /** The gateway has the first `received` deliveries. If the others `areVoid`, they return as if they had not been sent. */
+  /**
+   * The gateway has the first `received` deliveries. If the others `areVoid`, they return as if they had not been sent.
+   */
   #confirm(consumer: Consumer, received: number, { areVoid }: { areVoid: boolean }): void {
     const { inFlight } = consumer;
     while (inFlight.length > Math.max(0, consumer.sent - received)) inFlight.shift();

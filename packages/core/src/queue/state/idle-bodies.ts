@@ -1,6 +1,6 @@
 /**
- * Drops the bodies that a queue without consumers has read only to watch its head. One broadcast would otherwise be in memory once
- * for each queue. A delivery or a dead letter reads the message again.
+ * Drops the bodies that a queue without consumers has read only to watch its head. One broadcast would otherwise be in
+ * memory once for each queue. A delivery or a dead letter reads the message again.
  */
 import type { Entry, Level } from "./entities.ts";
 import { LOOK_AHEAD } from "./pull-policy.ts";

@@ -1,4 +1,6 @@
-/** What a gateway knows of the settled messages of one priority level. It outlives the gateway's owners of the queue. */
+/**
+ * What a gateway knows of the settled messages of one priority level. It outlives the gateway's owners of the queue.
+ */
 import type { QueueRecord } from "@amqp/topology";
 import {
   type Checkpoint,

@@ -1,4 +1,7 @@
-/** Decides how many messages an owner pulls: enough for its consumers and operations, and more where reading ahead saves round trips. */
+/**
+ * Decides how many messages an owner pulls: enough for its consumers and operations, and more where reading ahead saves
+ * round trips.
+ */
 import type { QueuePolicy } from "@amqp/topology";
 import { dropHeadLimit } from "../../policies/effective.ts";
 import type { Times } from "../clock.ts";
@@ -16,7 +19,9 @@ const REMOVAL_BATCH = 500;
 /** Reading ahead begins after so many small deliveries in quick succession, from a backlog of small messages. */
 const READ_AHEAD = { streak: 32, smallMessages: 4, intervalMs: 10, bodyBytes: 32 * 1024, batch: 32, refillAt: 16 };
 
-/** While many deliveries go to another gateway, its credit takes a round trip. A pull for each would add a second one. */
+/**
+ * While many deliveries go to another gateway, its credit takes a round trip. A pull for each would add a second one.
+ */
 const REMOTE_READ_AHEAD = { bodyBytes: 4 * 1024, batch: 300, refillAt: 100 };
 
 /** See `QueueState`. */

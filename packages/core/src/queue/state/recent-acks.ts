@@ -1,9 +1,12 @@
 /**
- * The sequences that were removed from a queue lately. JetStream can lose the latest acknowledgements with a server, and a copy of a
- * requeued message may still be on its way when the message is acknowledged.
+ * The sequences that were removed from a queue lately. JetStream can lose the latest acknowledgements with a server,
+ * and a copy of a requeued message may still be on its way when the message is acknowledged.
  */
 
-/** Remembered beyond the most messages that were unsettled at once. Each is added twice where gateway and owner share a process. */
+/**
+ * Remembered beyond the most messages that were unsettled at once. Each is added twice where gateway and owner share a
+ * process.
+ */
 const MIN_REMEMBERED = 8_192;
 /** The list grows to this multiple of its limit before it is trimmed. */
 const TRIM_RATIO = 1.5;
@@ -20,7 +23,10 @@ export class RecentAcks {
     return this.#sequences;
   }
 
-  /** Remembers an acknowledgement. `unsettled`: how many other messages could be acknowledged before this acknowledgement is safe. */
+  /**
+   * Remembers an acknowledgement. `unsettled`: how many other messages could be acknowledged before this
+   * acknowledgement is safe.
+   */
   add(sequence: number, unsettled: number): void {
     if (unsettled * 2 + MIN_REMEMBERED > this.#limit) this.#limit = unsettled * 2 + MIN_REMEMBERED;
     if (sequence > this.#highest) this.#highest = sequence;

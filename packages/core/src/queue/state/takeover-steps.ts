@@ -1,12 +1,21 @@
 /** Decides the steps of a takeover (`owner/consumer/takeover.ts`) from what each round has observed. */
 
 const MAX_FAILED_ROUNDS = 12;
-/** After so many rounds without a missing message, JetStream counts messages that it cannot deliver, as after damage to its files. */
+/**
+ * After so many rounds without a missing message, JetStream counts messages that it cannot deliver, as after damage to
+ * its files.
+ */
 const MAX_EMPTY_ROUNDS = 8;
-/** These of the empty rounds nak even a sparse span. An expiry can date a delivery into the future, and then only a nak brings it. */
+/**
+ * These of the empty rounds nak even a sparse span. An expiry can date a delivery into the future, and then only a nak
+ * brings it.
+ */
 const NAK_ROUNDS: readonly number[] = [3, 6];
 const ROUND_PAUSE_MS = 10;
-/** A span of at most so many sequences, and so many more for each unacknowledged message, is cheaper to nak than to expire. */
+/**
+ * A span of at most so many sequences, and so many more for each unacknowledged message, is cheaper to nak than to
+ * expire.
+ */
 const DENSE_SPAN = 256;
 const DENSE_SEQUENCES_PER_MESSAGE = 4;
 
@@ -17,11 +26,16 @@ export interface Observed {
   readonly ackFloor: number;
   /** The consumer has forgotten deliveries that the owner knows of. */
   readonly isBehind: boolean;
-  /** The unacknowledged messages that have not arrived. Negative if JetStream has acknowledgements that the owner has not seen. */
+  /**
+   * The unacknowledged messages that have not arrived. Negative if JetStream has acknowledgements that the owner has
+   * not seen.
+   */
   readonly missing: number;
   /** A gateway has reported a delivery within the span, and its message has not arrived. */
   readonly hasAbsent: boolean;
-  /** Every delivery of the previous round arrived. A round says nothing if the pull of a former owner took a message. */
+  /**
+   * Every delivery of the previous round arrived. A round says nothing if the pull of a former owner took a message.
+   */
   readonly wasUndisturbed: boolean;
 }
 
@@ -63,7 +77,8 @@ export function nextStep(before: Progress, observed: Observed): { readonly step:
     isVerified: before.isVerified || isComplete,
     previous: { isBehind, delivered },
   };
-  // A late acknowledgement of the previous owner lowers JetStream's count, and can so hide a message that has not arrived.
+  // A late acknowledgement of the previous owner lowers JetStream's count, and can so hide a message that has not
+  // arrived.
   const isDoubtful = !before.isVerified && ackPending > 0 && (missing < 0 || observed.hasAbsent);
   if (progress.emptyRounds >= MAX_EMPTY_ROUNDS || (isComplete && !isDoubtful))
     return { step: { kind: "done" }, progress };

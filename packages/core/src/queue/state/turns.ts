@@ -1,4 +1,6 @@
-/** Whose turn it is among the consumers of a queue: those of the highest priority that have credit, one after the other. */
+/**
+ * Whose turn it is among the consumers of a queue: those of the highest priority that have credit, one after the other.
+ */
 export interface Member {
   readonly priority: number;
   /** How many messages its client is ready for. */

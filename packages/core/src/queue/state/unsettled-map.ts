@@ -1,6 +1,6 @@
 /**
- * Where each unsettled message of a queue is: ready, held by a gateway, or becoming a dead letter. These are the only transitions
- * of an entry; `queue-state.ts` decides which to make.
+ * Where each unsettled message of a queue is: ready, held by a gateway, or becoming a dead letter. These are the only
+ * transitions of an entry; `queue-state.ts` decides which to make.
  */
 import { Count } from "@amqp/util";
 import type { Settlement } from "../../ports/jetstream.ts";
@@ -65,7 +65,10 @@ export class UnsettledMap {
     entry.level.ready.add(entry);
   }
 
-  /** Describes the difference if the entries are not exactly the ready, held and dying messages. Valid between transitions. */
+  /**
+   * Describes the difference if the entries are not exactly the ready, held and dying messages. Valid between
+   * transitions.
+   */
   imbalance(levels: readonly Level[]): string | undefined {
     let ready = 0;
     for (const level of levels) ready += level.ready.length;
@@ -89,7 +92,8 @@ export class UnsettledMap {
 
   /** Keeps the message if the budget allows it, or if it `isDue`. */
   cache(entry: Entry, message: Message, { isDue = false }: { isDue?: boolean } = {}): void {
-    // A consumer on the local gateway has the same bytes, which count against that gateway's budget. A get may drop its copy.
+    // A consumer on the local gateway has the same bytes, which count against that gateway's budget. A get may drop its
+    // copy.
     const isShared = entry.holder?.isRemote === false && entry.consumer !== undefined;
     const bytes = isShared ? 0 : bytesOf(message) + MESSAGE_OVERHEAD_BYTES;
     this.#charge(entry, 0);
@@ -174,7 +178,10 @@ export class UnsettledMap {
     entry.level.ready.add(entry);
   }
 
-  /** A withdrawn entry is removed when its dead letter is stored. One that has not arrived may have been removed already. */
+  /**
+   * A withdrawn entry is removed when its dead letter is stored. One that has not arrived may have been removed
+   * already.
+   */
   kill(entry: Entry, reason: DeathReason): void {
     entry.death = reason;
     this.dying++;

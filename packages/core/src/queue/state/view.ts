@@ -1,4 +1,7 @@
-/** The state as code outside this folder sees it. Fields are read-only there, so every transition is a method in this folder. */
+/**
+ * The state as code outside this folder sees it. Fields are read-only there, so every transition is a method in this
+ * folder.
+ */
 import type * as entities from "./entities.ts";
 import type { QueueState } from "./queue-state.ts";
 import type { UnsettledMap } from "./unsettled-map.ts";

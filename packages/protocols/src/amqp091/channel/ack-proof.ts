@@ -1,4 +1,7 @@
-/** AMQP 0-9-1 has no reply to an acknowledgement, so the answer to a passive declare vouches for the channel's earlier ones. */
+/**
+ * AMQP 0-9-1 has no reply to an acknowledgement, so the answer to a passive declare vouches for the channel's earlier
+ * ones.
+ */
 import type { Delivery } from "@amqp/core/ports";
 import { type QueueCounts, type Refusal, refuse } from "@amqp/core/ports";
 

@@ -1,6 +1,7 @@
 /**
- * The command queue of a channel, and the limits on waiting commands across a connection. Commands stay in order while an earlier
- * one waits for JetStream, and run synchronously otherwise. Other channels have their own queues and continue.
+ * The command queue of a channel, and the limits on waiting commands across a connection. Commands stay in order while
+ * an earlier one waits for JetStream, and run synchronously otherwise. Other channels have their own queues and
+ * continue.
  */
 
 import { type Refusal, refuse } from "@amqp/core/ports";
@@ -84,7 +85,10 @@ export class CommandQueue<C> {
     return this.#finished !== undefined || !this.#isPaused();
   }
 
-  /** Removes the commands directly behind the running one while they match `fits`, so that they can run in one step with it. */
+  /**
+   * Removes the commands directly behind the running one while they match `fits`, so that they can run in one step with
+   * it.
+   */
   takeNext<D extends C>(fits: (command: C) => command is D): D[] {
     const taken: D[] = [];
     for (let next = this.#waiting[this.#first]; next !== undefined; next = this.#waiting[this.#first]) {
@@ -97,8 +101,8 @@ export class CommandQueue<C> {
   }
 
   /**
-   * No more commands will arrive: runs the waiting ones, even during a pause. Resolves when all are done; undefined if none is
-   * left.
+   * No more commands will arrive: runs the waiting ones, even during a pause. Resolves when all are done; undefined if
+   * none is left.
    */
   finish(): Promise<void> | undefined {
     const finished = new Promise<void>((resolve) => {
@@ -141,8 +145,8 @@ export class CommandQueue<C> {
 }
 
 /**
- * Limits a connection's unprocessed input across all channels. The socket is paused while too many commands wait, and incomplete
- * bodies are limited by their announced size, before they arrive.
+ * Limits a connection's unprocessed input across all channels. The socket is paused while too many commands wait, and
+ * incomplete bodies are limited by their announced size, before they arrive.
  */
 export class InboundLimits implements WaitingListener {
   readonly #pauses: ReadPauses;

@@ -1,6 +1,6 @@
 /**
- * Numbers a channel's publishes, outside confirm mode too, and confirms each once, in order, with one ack per message (HIP §4.1).
- * Commands that must follow the publishes can wait until JetStream has answered all of them.
+ * Numbers a channel's publishes, outside confirm mode too, and confirms each once, in order, with one ack per message
+ * (HIP §4.1). Commands that must follow the publishes can wait until JetStream has answered all of them.
  */
 import type { PublishOutcome, PublishSink } from "@amqp/core/ports";
 

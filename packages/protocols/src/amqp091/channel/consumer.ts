@@ -1,9 +1,9 @@
 /**
- * A consumer on a channel. One synchronous call tags a delivery, records it as unacknowledged and appends it to the outbox, so
- * tags rise in the order of writing (HIP §3).
+ * A consumer on a channel. One synchronous call tags a delivery, records it as unacknowledged and appends it to the
+ * outbox, so tags rise in the order of writing (HIP §3).
  *
- * The prefetch starts closed, so nothing is delivered before consume-ok. The consumer outlives its subscription: its deliveries
- * stay unacknowledged after basic.cancel.
+ * The prefetch starts closed, so nothing is delivered before consume-ok. The consumer outlives its subscription: its
+ * deliveries stay unacknowledged after basic.cancel.
  */
 
 import { encodeShortstr } from "@amqp/codec";

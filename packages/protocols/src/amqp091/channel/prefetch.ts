@@ -1,11 +1,13 @@
 /**
- * Limits the unacknowledged deliveries of a consumer or a channel. The limit starts closed, since nothing may be delivered before
- * consume-ok, and may change while deliveries are out (basic.qos with `global`). Invariant: out + left = limit, in any order of
- * calls.
+ * Limits the unacknowledged deliveries of a consumer or a channel. The limit starts closed, since nothing may be
+ * delivered before consume-ok, and may change while deliveries are out (basic.qos with `global`). Invariant: out + left
+ * = limit, in any order of calls.
  */
 import { Credit } from "@amqp/core/ports";
 
-/** Stands for no limit, leaving only the socket's credit. Far above any real count, far below the largest safe integer. */
+/**
+ * Stands for no limit, leaving only the socket's credit. Far above any real count, far below the largest safe integer.
+ */
 const UNLIMITED = 2 ** 50;
 
 export class Prefetch {

@@ -1,8 +1,9 @@
 /**
- * A channel's consumer of direct replies, which need no acknowledgement. Replies that the client does not read in time are dropped.
+ * A channel's consumer of direct replies, which need no acknowledgement. Replies that the client does not read in time
+ * are dropped.
  *
- * A reply follows the confirms of the channel's earlier publishes. JetStream can deliver a request before the gateway has its
- * confirm, and the RPC client of rabbitmq-client discards a reply that arrives before the confirm.
+ * A reply follows the confirms of the channel's earlier publishes. JetStream can deliver a request before the gateway
+ * has its confirm, and the RPC client of rabbitmq-client discards a reply that arrives before the confirm.
  */
 import type { Delivery } from "@amqp/core/ports";
 import { REPLY_TO, type Refusal, refuse, type Subscriber } from "@amqp/core/ports";

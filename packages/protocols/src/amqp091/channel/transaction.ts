@@ -1,6 +1,6 @@
 /**
- * The transaction of a channel after `tx.select`. Publishes and acknowledgements wait here until the commit, which stores the publishes
- * and only then settles. As in RabbitMQ, a commit that fails may have stored some messages.
+ * The transaction of a channel after `tx.select`. Publishes and acknowledgements wait here until the commit, which
+ * stores the publishes and only then settles. As in RabbitMQ, a commit that fails may have stored some messages.
  */
 import type { FieldsOf } from "@amqp/codec";
 import { type Outcome, type PublishOutcome, type Refusal, refuse } from "@amqp/core/ports";

@@ -1,11 +1,11 @@
 /**
- * The unacknowledged deliveries of one channel, by delivery tag. Tags are allocated in the order of writing (HIP §3), and an
- * acknowledgement removes one tag, all up to a tag, or all.
+ * The unacknowledged deliveries of one channel, by delivery tag. Tags are allocated in the order of writing (HIP §3),
+ * and an acknowledgement removes one tag, all up to a tag, or all.
  *
- * A ring in the order of tags. The place of a tag is at most `tag − first tag` behind the head, exactly that while no tag
- * is missing; where tags are missing (deliveries without acknowledgement take none of the ring, and what is settled in
- * the middle is removed when the ring is full) the rest is found by bisection. So memory follows what is unsettled, not
- * how long ago the oldest was delivered.
+ * A ring in the order of tags. The place of a tag is at most `tag − first tag` behind the head, exactly that while no
+ * tag is missing; where tags are missing (deliveries without acknowledgement take none of the ring, and what is settled
+ * in the middle is removed when the ring is full) the rest is found by bisection. So memory follows what is unsettled,
+ * not how long ago the oldest was delivered.
  */
 
 const MIN_CAPACITY = 16;

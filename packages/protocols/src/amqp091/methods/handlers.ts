@@ -1,6 +1,6 @@
 /**
- * The type of the handlers of an AMQP class, computed from the codec's table. A class file fails to compile if it lacks a method
- * that clients may send, or has a server-only one.
+ * The type of the handlers of an AMQP class, computed from the codec's table. A class file fails to compile if it lacks
+ * a method that clients may send, or has a server-only one.
  */
 
 import type { ClassName, ContentMethodName, FieldsOf, MethodName, MethodsOf } from "@amqp/codec";

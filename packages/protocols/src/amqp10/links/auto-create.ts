@@ -1,5 +1,5 @@
-// Creates a queue or topic when a client first uses its bare name, as ActiveMQ Artemis does for JMS applications. The node is
-// declared through the connection's own virtual host, so the login's rights and limits apply.
+// Creates a queue or topic when a client first uses its bare name, as ActiveMQ Artemis does for JMS applications. The
+// node is declared through the connection's own virtual host, so the login's rights and limits apply.
 
 import type { Source, Target } from "@amqp/codec10";
 import { isRefusal, type Refusal } from "@amqp/core/ports";
@@ -7,11 +7,14 @@ import { queueSpec } from "../../arguments/specs.ts";
 import type { Address } from "../../message/addresses.ts";
 import type { LinkConnection } from "../link-connection.ts";
 
-/** The names of temporary queues and topics, which must not return as durable ones when a late reply is sent to them. */
+/**
+ * The names of temporary queues and topics, which must not return as durable ones when a late reply is sent to them.
+ */
 const GENERATED_NAME = /^(amq|client)[.-](gen|topic)-/;
 
 /**
- * @param capabilities of the terminus. Without `queue` or `topic`, a node of either kind will do, and a queue is created.
+ * @param capabilities of the terminus. Without `queue` or `topic`, a node of either kind will do, and a queue is
+ * created.
  * @param right what the client wants to do with the node, which is not created for a client that would then be refused
  * @returns a refusal if the node is missing and cannot be created
  */
@@ -37,7 +40,10 @@ export function withAutoCreateAdvice(refusal: Refusal, address: Address, capabil
   return { ...refusal, text: `${refusal.text}: declare it, or set AMQP_AUTO_CREATE=1` };
 }
 
-/** As {@link createIfMissing}, for a link's terminus. The address `/queue/NAME` creates a queue that is as durable as the terminus. */
+/**
+ * As {@link createIfMissing}, for a link's terminus. The address `/queue/NAME` creates a queue that is as durable as
+ * the terminus.
+ */
 export async function createNode(
   address: Address,
   { capabilities, durable }: Source | Target,

@@ -1,4 +1,5 @@
-// The annotations by which a client asks for a later delivery: of a message that it sends, or in the outcome `modified`.
+// The annotations by which a client asks for a later delivery: of a message that it sends, or in the outcome
+// `modified`.
 
 import { CodecError, type DeliveryState, type Entries, ErrorCondition, lookup, type Message } from "@amqp/codec10";
 import { serves, type VirtualHost } from "@amqp/core/ports";

@@ -51,8 +51,8 @@ export interface Filters {
 }
 
 /**
- * Unknown filters and a second binding key are left out (AMQP 3.5.3), and so is `no-local` on a queue or a shared subscription. A
- * selector is applied or refused, because JMS clients do not check whether the answer lists it.
+ * Unknown filters and a second binding key are left out (AMQP 3.5.3), and so is `no-local` on a queue or a shared
+ * subscription. A selector is applied or refused, because JMS clients do not check whether the answer lists it.
  */
 export function readFilters(
   filter: Entries | undefined,
@@ -139,8 +139,8 @@ function checkSelector(text: string): ErrorInput | undefined {
 }
 
 /**
- * The predicate for a subscription's messages, published in either protocol; undefined if it takes all. `client` is the mark on
- * the publishes of the link's own client.
+ * The predicate for a subscription's messages, published in either protocol; undefined if it takes all. `client` is the
+ * mark on the publishes of the link's own client.
  */
 export function toAccepts(
   { selector, noLocal }: Pick<Terms, "selector" | "noLocal">,
@@ -196,7 +196,9 @@ function propertiesOf(front: Message, fields: typeof HEADER_FIELDS = HEADER_FIEL
   };
 }
 
-/** The header fields that a selector may name (Jakarta Messaging 3.8.1.1), and JMSX properties, as qpid-jms maps them. */
+/**
+ * The header fields that a selector may name (Jakarta Messaging 3.8.1.1), and JMSX properties, as qpid-jms maps them.
+ */
 const HEADER_FIELDS: Readonly<Record<string, (message: Message) => Value | undefined>> = {
   JMSCorrelationID: ({ properties }) => properties?.correlationId,
   JMSDeliveryMode: ({ header }) => (header?.durable === true ? "PERSISTENT" : "NON_PERSISTENT"),

@@ -1,5 +1,6 @@
-// The filters of a source on a stream queue: RabbitMQ's offset and filter values, and AMQP Filter Expressions 1.0. A message must pass
-// all of them. An invalid filter refuses the link, since not every client checks which filters the answer lists.
+// The filters of a source on a stream queue: RabbitMQ's offset and filter values, and AMQP Filter Expressions 1.0. A
+// message must pass all of them. An invalid filter refuses the link, since not every client checks which filters the
+// answer lists.
 import { type Described, type Entries, ErrorCondition, type Message, textOf, type Value } from "@amqp/codec10";
 import type { Published, StreamOffset } from "@amqp/core/ports";
 import { type ErrorInput, errorOf } from "@amqp/engine10";

@@ -1,6 +1,6 @@
 // The node /management: RabbitMQ 4's way to declare queues, exchanges and bindings over AMQP 1.0.
-// A client sends requests on one link and gets the responses on another of the same name: HTTP's methods, paths and status
-// codes, with AMQP values for bodies. Requests are answered one after the other.
+// A client sends requests on one link and gets the responses on another of the same name: HTTP's methods, paths and
+// status codes, with AMQP values for bodies. Requests are answered one after the other.
 import { CodecError, encodeMessage, Message, type MessageId, type Value } from "@amqp/codec10";
 import type { DetachEvent, IncomingDelivery, Receiver, Sender } from "@amqp/engine10";
 import type { IncomingLink, LinkConnection, OutgoingLink, ResponseLink } from "../link-connection.ts";
@@ -10,7 +10,9 @@ import { type Answer, answer, badRequest } from "./management-requests.ts";
 /** Requests that a client may send before the first is answered. */
 const LINK_CREDIT = 100;
 
-/** All gateways keep queue arguments in memory, so requests are limited, as the frame size limits them in AMQP 0-9-1. */
+/**
+ * All gateways keep queue arguments in memory, so requests are limited, as the frame size limits them in AMQP 0-9-1.
+ */
 const MAX_REQUEST_BYTES = 128 * 1024;
 
 const NULL_BODY = [0x00, 0x53, 0x77, 0x40];

@@ -1,5 +1,5 @@
-// Subscriptions that outlive their link: where a source's expiry-policy is session-end or connection-close, a client may detach the
-// link and attach one of the same name later, and gets what came meanwhile (AMQP 3.5.3, 3.5.5).
+// Subscriptions that outlive their link: where a source's expiry-policy is session-end or connection-close, a client
+// may detach the link and attach one of the same name later, and gets what came meanwhile (AMQP 3.5.3, 3.5.5).
 import type { Session } from "@amqp/engine10";
 
 export interface KeptSubscription {

@@ -1,5 +1,5 @@
-// Chooses the queue of a receiving link on an exchange, and decides whether an existing one is reused. The rules are Qpid
-// Broker-J's (docs/users/amqp10-subscriptions.md). Pure: attach-subscription.ts carries out the plan.
+// Chooses the queue of a receiving link on an exchange, and decides whether an existing one is reused. The rules are
+// Qpid Broker-J's (docs/users/amqp10-subscriptions.md). Pure: attach-subscription.ts carries out the plan.
 //
 //   scope       the container-id, or none for a subscription that is global
 //   name        the link's name; up to its first `|` where the subscription is shared, so that links `s` and `s|2` share it
@@ -72,7 +72,8 @@ export function planSubscription(
   const present = existing(queue);
   if (source === undefined) {
     if (present) return { action: "recover", queue, subscription: present };
-    // Without capabilities, the suffix of the link's name identifies a shared subscription: `s|2`, `s|global`, `s|global2`.
+    // Without capabilities, the suffix of the link's name identifies a shared subscription: `s|2`, `s|global`,
+    // `s|global2`.
     const suffix = capabilities.length === 0 ? /^[^|]+\|(global)?\d*$/.exec(link) : null;
     if (suffix !== null) {
       const implied = suffix[1] === undefined ? ["shared"] : ["shared", "global"];
@@ -91,7 +92,9 @@ export function planSubscription(
   return { action: isSame ? "use" : "recreate", queue, subscription };
 }
 
-/** The name of a subscription's queue: a hash, because a queue name must be one word and the client's names need not be. */
+/**
+ * The name of a subscription's queue: a hash, because a queue name must be one word and the client's names need not be.
+ */
 export function subscriptionQueue({ container, name, isDurable }: Identity): string {
   const identity = JSON.stringify([container ?? null, name, isDurable]);
   return `sub_${base32(createHash("sha256").update(identity).digest()).slice(0, 26)}`;
@@ -105,8 +108,8 @@ export function capabilitiesOf({ container, isShared }: Subscription): string[] 
 const PREFIX = "x-subscription-";
 
 /**
- * Encodes a subscription as its queue's canonical arguments: a table of strings, sorted by name. Equal subscriptions have equal
- * encodings.
+ * Encodes a subscription as its queue's canonical arguments: a table of strings, sorted by name. Equal subscriptions
+ * have equal encodings.
  */
 export function describeSubscription(subscription: Subscription): string {
   const { container, name, isDurable, isShared, exchange, keys, selector, noLocal } = subscription;

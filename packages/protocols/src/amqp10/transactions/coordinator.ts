@@ -35,7 +35,10 @@ export interface Transactor extends Pick<LinkConnection, "idle" | "finish" | "br
 export class Coordinator implements IncomingLink {
   readonly #link: Receiver;
   readonly #connection: Transactor;
-  /** The latest transactions in doubt. A repeated discharge gets the same answer, since `unknown-id` would hide the doubt. */
+  /**
+   * The latest transactions in doubt. A repeated discharge gets the same answer, since `unknown-id` would hide the
+   * doubt.
+   */
   #inDoubt: readonly Buffer[] = [];
 
   constructor(link: Receiver, connection: Transactor) {

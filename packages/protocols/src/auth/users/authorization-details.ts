@@ -4,7 +4,9 @@ import { matchesWildcard } from "./scopes.ts";
 const RIGHTS: readonly string[] = ["configure", "write", "read"];
 const TAGS: readonly string[] = ["administrator", "monitoring", "management", "policymaker"];
 
-/** The scopes of those entries in the claim `authorization_details` that have this type and name this resource server. */
+/**
+ * The scopes of those entries in the claim `authorization_details` that have this type and name this resource server.
+ */
 export function scopesOfDetails(details: unknown, type: string, serverId: string): readonly string[] {
   if (!Array.isArray(details)) return [];
   return details.flatMap((entry: Readonly<Record<string, unknown>> | null) => {
@@ -18,7 +20,10 @@ export function scopesOfDetails(details: unknown, type: string, serverId: string
   });
 }
 
-/** Turns `cluster:A/vhost:B/queue:C` into `B/C/*`. Undefined if the location is in another cluster, or has two different names. */
+/**
+ * Turns `cluster:A/vhost:B/queue:C` into `B/C/*`. Undefined if the location is in another cluster, or has two different
+ * names.
+ */
 function pathOf(location: string, serverId: string): string | undefined {
   const attributes = new Map<string | undefined, string>();
   for (const part of location.split("/")) {

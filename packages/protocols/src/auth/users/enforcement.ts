@@ -1,11 +1,14 @@
-/** Who enforces the rights of stored users, and which rights each enforcer can honour. A right that none enforces is refused. */
+/**
+ * Who enforces the rights of stored users, and which rights each enforcer can honour. A right that none enforces is
+ * refused.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { MAX_PATTERN_NAMES, namesMatching } from "./patterns.ts";
 import { InvalidUser, isUnrestricted, permissionIn, type User } from "./user.ts";
 
 /**
- * `gateway`: RabbitMQ's rights, under the RabbitMQ profile. `callout`: the embedded nats-server, with lists of whole names.
- * `none`: an external server without the profile, where a user has every right in a virtual host or no access.
+ * `gateway`: RabbitMQ's rights, under the RabbitMQ profile. `callout`: the embedded nats-server, with lists of whole
+ * names. `none`: an external server without the profile, where a user has every right in a virtual host or no access.
  */
 export type Enforcer = "gateway" | "callout" | "none";
 
@@ -33,7 +36,10 @@ export function unenforceable(user: User, vhost: string, enforcer: Enforcer): st
   );
 }
 
-/** Checks the rights that `user` has and `existing` has not, so that one of several faults can be corrected. @throws InvalidUser */
+/**
+ * Checks the rights that `user` has and `existing` has not, so that one of several faults can be corrected.
+ * @throws InvalidUser
+ */
 export function checkEnforceable(user: User, enforcer: Enforcer, existing?: User): void {
   const { limits = {}, ...unlimited } = user;
   if (enforcer !== "gateway" && Object.keys(limits).some((name) => !Object.hasOwn(existing?.limits ?? {}, name)))

@@ -1,6 +1,6 @@
 /**
- * Matches names against a permission's regular expression as RabbitMQ's PCRE does: unanchored, on the bytes of UTF-8. Answers are
- * cached, and a pattern that can backtrack runs under a time limit.
+ * Matches names against a permission's regular expression as RabbitMQ's PCRE does: unanchored, on the bytes of UTF-8.
+ * Answers are cached, and a pattern that can backtrack runs under a time limit.
  */
 import { compilePattern, firstMatch, PatternTooSlow } from "@amqp/core";
 import { Cache } from "@amqp/util";
@@ -113,8 +113,8 @@ function translate(token: string): string | undefined {
 }
 
 /**
- * Whether a name of AMQP's length is matched in milliseconds at worst: no repeated group, no back reference, and few ways to
- * backtrack. The time limit costs more than a publish, so such a pattern runs without it.
+ * Whether a name of AMQP's length is matched in milliseconds at worst: no repeated group, no back reference, and few
+ * ways to backtrack. The time limit costs more than a publish, so such a pattern runs without it.
  */
 function isSimple(tokens: readonly string[]): boolean {
   const MAX_STEPS = 2 ** 25;

@@ -1,4 +1,7 @@
-/** Password hashes in RabbitMQ's format, so that users can move in both directions: base64 of salt and digest(salt, password). */
+/**
+ * Password hashes in RabbitMQ's format, so that users can move in both directions: base64 of salt and digest(salt,
+ * password).
+ */
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 
 const SALT_BYTES = 4;

@@ -1,6 +1,6 @@
 /**
- * Reads RabbitMQ's permission patterns. A name is one token of a NATS subject, and a wildcard matches a whole token, so only
- * patterns for every name or for a list of names can become permissions.
+ * Reads RabbitMQ's permission patterns. A name is one token of a NATS subject, and a wildcard matches a whole token, so
+ * only patterns for every name or for a list of names can become permissions.
  */
 
 export type NameSet = "all" | readonly string[];

@@ -1,4 +1,6 @@
-/** RabbitMQ's permissions and topic permissions of one user in one virtual host, as of one version of the user's record. */
+/**
+ * RabbitMQ's permissions and topic permissions of one user in one virtual host, as of one version of the user's record.
+ */
 
 import type { Refusal } from "@amqp/core/ports";
 import { type Need, permissionName, refuseAccess, refuseTopic } from "@amqp/core/ports";
@@ -50,7 +52,10 @@ export class Rights {
     return this.has(need) ? undefined : refuseAccess(need, { user: this.user.name, vhost: this.vhost });
   }
 
-  /** `key`: the routing key of a publish for `write`, the binding key for `read`. Without a topic permission every key is permitted. */
+  /**
+   * `key`: the routing key of a publish for `write`, the binding key for `read`. Without a topic permission every key
+   * is permitted.
+   */
   checkTopic(right: "write" | "read", exchange: string, key: string): Refusal | undefined {
     const topic = this.#topics.get(exchange);
     const isPermitted =
@@ -61,7 +66,10 @@ export class Rights {
   }
 }
 
-/** The refusal that a stored user gets for lack of one right on a queue or exchange. Check its access to the virtual host first. */
+/**
+ * The refusal that a stored user gets for lack of one right on a queue or exchange. Check its access to the virtual
+ * host first.
+ */
 export function checkRight(
   user: User,
   vhost: string,

@@ -1,4 +1,7 @@
-/** The rights that a token's scopes give, as in RabbitMQ's OAuth 2 plugin: `read:VHOST/NAME` or `write:VHOST/EXCHANGE/KEY`. */
+/**
+ * The rights that a token's scopes give, as in RabbitMQ's OAuth 2 plugin: `read:VHOST/NAME` or
+ * `write:VHOST/EXCHANGE/KEY`.
+ */
 
 import { unescape as unescapeQuery } from "node:querystring";
 import { Cache } from "@amqp/util";
@@ -76,7 +79,10 @@ function decode(part: string): string {
   return unescapeQuery(part.replaceAll("+", " "));
 }
 
-/** Checks the grants of one queue or exchange. They are found by the start of a key, so that a publish does not try each. */
+/**
+ * Checks the grants of one queue or exchange. They are found by the start of a key, so that a publish does not try
+ * each.
+ */
 function toCheck(grants: readonly Grant[]): (right: string, key: string | undefined) => boolean {
   const rights = new Set(grants.map(({ right }) => right));
   const byStart = Map.groupBy(grants, ({ key }) => key?.start ?? "");

@@ -1,4 +1,6 @@
-/** Translates a user's configure, write and read rights into NATS permissions, with RabbitMQ's meaning of each right. */
+/**
+ * Translates a user's configure, write and read rights into NATS permissions, with RabbitMQ's meaning of each right.
+ */
 
 import type { TenantScope } from "@amqp/core";
 import type { Permissions } from "@amqp/core/ports";
@@ -11,8 +13,9 @@ import type { UserPermission } from "./user.ts";
 const DEFAULT_EXCHANGE: string = toWord("exchange", "amq.default");
 
 /**
- * The subjects that the user's connections may publish to. A wildcard can include other virtual hosts, because a consumer's name
- * is one token. The namespace separates them, as it does for a JWT, so only the gateway may hold these connections.
+ * The subjects that the user's connections may publish to. A wildcard can include other virtual hosts, because a
+ * consumer's name is one token. The namespace separates them, as it does for a JWT, so only the gateway may hold these
+ * connections.
  */
 export function permittedSubjects(
   { configure, write, read }: UserPermission,

@@ -1,4 +1,7 @@
-/** Counts the connections and channels of users over all gateways, for their limits `max-connections` and `max-channels`. */
+/**
+ * Counts the connections and channels of users over all gateways, for their limits `max-connections` and
+ * `max-channels`.
+ */
 
 import { uniqueId } from "@amqp/core";
 import type { Inspector } from "@amqp/core/ports";

@@ -5,7 +5,10 @@ import { type Periods, plural } from "../finding.ts";
 import { Habit } from "./habit.ts";
 import { depthOf, type Reading, type Symptom } from "./reading.ts";
 
-/** In a queue that never had a consumer, fewer messages are reported only if they keep arriving, or after the long period. */
+/**
+ * In a queue that never had a consumer, fewer messages are reported only if they keep arriving, or after the long
+ * period.
+ */
 const LARGE_BATCH = 1_000;
 const SMALL_BATCH = 20;
 /** Such a queue may be an archive, so its warning ends this long after it was due. */

@@ -29,7 +29,9 @@ export class Backlog {
     this.#stalls = new Stalls(periods, first);
   }
 
-  /** Nothing can be consumed during an outage, so the periods start again at the next reading. A known warning stays. */
+  /**
+   * Nothing can be consumed during an outage, so the periods start again at the next reading. A known warning stays.
+   */
   interrupt(): void {
     this.#isInterrupted = !this.findings.some(({ isHarm }) => isHarm);
   }

@@ -1,4 +1,7 @@
-/** The rule for redelivery loops. Retries that end in an acknowledgement are progress, so it asks whether messages get through. */
+/**
+ * The rule for redelivery loops. Retries that end in an acknowledgement are progress, so it asks whether messages get
+ * through.
+ */
 import { describeClients, type NamedClient } from "../../clients.ts";
 import { type Trouble, toDuration } from "../../troubles.ts";
 import { type Periods, toRate } from "../finding.ts";

@@ -3,7 +3,10 @@ import { toDuration } from "../../troubles.ts";
 import { type Periods, toRate } from "../finding.ts";
 import { depthOf, type Reading, type Symptom } from "./reading.ts";
 
-/** A growing backlog gains at least this many messages, and this part of those that are settled, in each half of the time. */
+/**
+ * A growing backlog gains at least this many messages, and this part of those that are settled, in each half of the
+ * time.
+ */
 const MIN_GAIN = 5;
 const MIN_GAIN_RATIO = 0.1;
 const SAMPLES_PER_PERIOD = 6;

@@ -1,4 +1,7 @@
-/** Learns the length of the pauses that end well in one queue, such as its jobs or the time between the runs of a batch job. */
+/**
+ * Learns the length of the pauses that end well in one queue, such as its jobs or the time between the runs of a batch
+ * job.
+ */
 import type { Periods } from "../finding.ts";
 
 const MARGIN = 1.5;

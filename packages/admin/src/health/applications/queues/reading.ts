@@ -19,8 +19,8 @@ export interface Holder {
 }
 
 /**
- * Messages are meant to wait in a `parking` queue, for a person or for their expiry. A `buffer` keeps only the latest ones, and a
- * `temporary` queue ends with its client.
+ * Messages are meant to wait in a `parking` queue, for a person or for their expiry. A `buffer` keeps only the latest
+ * ones, and a `temporary` queue ends with its client.
  */
 export type Role = "work" | "parking" | "buffer" | "temporary";
 

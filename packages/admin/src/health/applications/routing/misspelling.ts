@@ -1,4 +1,6 @@
-/** Tells a misspelled routing key from another key of the same family, such as `order.updated` beside `order.created`. */
+/**
+ * Tells a misspelled routing key from another key of the same family, such as `order.updated` beside `order.created`.
+ */
 import leven from "leven";
 
 /** Shorter words are codes, such as `eu` and `us`. */

@@ -1,4 +1,7 @@
-/** Finds similar names during one health check. Searches run one after another and in slices, so that clients are not paused. */
+/**
+ * Finds similar names during one health check. Searches run one after another and in slices, so that clients are not
+ * paused.
+ */
 import { keyMatches } from "@amqp/translator";
 import { OBJECT_COST, Slices } from "@amqp/util";
 import leven from "leven";

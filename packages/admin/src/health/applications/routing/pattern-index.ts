@@ -1,4 +1,6 @@
-/** Finds the topic patterns that match a routing key, in a time that does not depend on the number of other patterns. */
+/**
+ * Finds the topic patterns that match a routing key, in a time that does not depend on the number of other patterns.
+ */
 
 interface Node<T> {
   readonly children: Map<string, Node<T>>;

@@ -1,6 +1,7 @@
 /**
- * The bindings of a virtual host as a graph, which remembers for a day those that are gone. A question about one key costs a bounded
- * amount of work: bindings that match together form a bundle, and answers share the bundles' lists instead of copying them.
+ * The bindings of a virtual host as a graph, which remembers for a day those that are gone. A question about one key
+ * costs a bounded amount of work: bindings that match together form a bundle, and answers share the bundles' lists
+ * instead of copying them.
  */
 import type { QueueReport } from "@amqp/broker";
 import type { ExchangeReport, Inspector } from "@amqp/core/ports";
@@ -136,7 +137,10 @@ export class Routes {
     this.#boundKeys.clear();
   }
 
-  /** The queues that the key may reach now; without a key, those that any key may reach. Other keys may get the same lists. */
+  /**
+   * The queues that the key may reach now; without a key, those that any key may reach. Other keys may get the same
+   * lists.
+   */
   queuesOf(exchange: string, key?: string): readonly (readonly string[])[] {
     return this.#walk(exchange, key).flatMap(({ queues }) => (queues.length === 0 ? [] : [queues]));
   }

@@ -1,6 +1,7 @@
 /**
- * The rule for messages that reach no queue. An event without subscribers is normal, so harm needs a sign that somebody expects it:
- * its key used to reach a permanent queue, nearly equals a bound key that receives nothing, or has replaced all keys that arrived.
+ * The rule for messages that reach no queue. An event without subscribers is normal, so harm needs a sign that somebody
+ * expects it: its key used to reach a permanent queue, nearly equals a bound key that receives nothing, or has replaced
+ * all keys that arrived.
  */
 import { clientNameOf, type Inspector, type PublishedKey } from "@amqp/core/ports";
 import { keyMatches } from "@amqp/translator";

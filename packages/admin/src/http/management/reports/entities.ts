@@ -1,4 +1,7 @@
-/** The reports on Service Bus entities: their counts and sizes from the stream, and their receivers and traffic from all gateways. */
+/**
+ * The reports on Service Bus entities: their counts and sizes from the stream, and their receivers and traffic from all
+ * gateways.
+ */
 import type { EntityUse, RunningBroker } from "@amqp/broker";
 import { addCounts, type DiscardCount, discardsByReason, type Inspector } from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";

@@ -101,7 +101,10 @@ export class QueueHistory {
     }));
   }
 
-  /** RabbitMQ's `messages_details`. It has a rate from the second sample on, and the samples of the last `lengths_age` seconds. */
+  /**
+   * RabbitMQ's `messages_details`. It has a rate from the second sample on, and the samples of the last `lengths_age`
+   * seconds.
+   */
   depth(name: string, query?: URLSearchParams): Readonly<Record<string, unknown>> {
     const ageMs = Number(query?.get("lengths_age")) * 1000;
     const samples = this.samples(name, ageMs > 0 ? undefined : 2);

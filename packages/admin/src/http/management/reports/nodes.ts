@@ -8,8 +8,9 @@ type Process = Pick<GatewayReport, "host" | "pid">;
 export type NodeNames = (gateway: Process) => string;
 
 /**
- * A gateway is `rabbit@HOST`, as monitors expect. Further processes on that host are `rabbit-2@HOST` and so on, in the order of
- * their start, so the set of names survives restarts. `gateways` begins with those of `/`, which every process has open.
+ * A gateway is `rabbit@HOST`, as monitors expect. Further processes on that host are `rabbit-2@HOST` and so on, in the
+ * order of their start, so the set of names survives restarts. `gateways` begins with those of `/`, which every process
+ * has open.
  */
 function nameNodes(gateways: readonly GatewayReport[]): NodeNames {
   return ({ host, pid }) => {

@@ -1,4 +1,7 @@
-/** Computes rates by comparing counters with their values of a few seconds earlier. Counters are sampled only on request. */
+/**
+ * Computes rates by comparing counters with their values of a few seconds earlier. Counters are sampled only on
+ * request.
+ */
 
 type Counts = Readonly<Record<string, number>>;
 

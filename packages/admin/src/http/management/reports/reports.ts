@@ -14,7 +14,10 @@ export type Listed<T> = Promise<readonly (Item & T)[]>;
 /** Paths name the default exchange `amq.default`. */
 export const exchangeNamed = (name: string): string => (name === "amq.default" ? "" : name);
 
-/** The virtual hosts that are meant, opened. One whose stream is unavailable must not hide the others: `listVhosts` shows it. */
+/**
+ * The virtual hosts that are meant, opened. One whose stream is unavailable must not hide the others: `listVhosts`
+ * shows it.
+ */
 export async function opened(session: Session, vhost: string | undefined): Promise<(readonly [string, Management])[]> {
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
   const results = await Promise.allSettled(names.map(async (name) => [name, await session.manage(name)] as const));

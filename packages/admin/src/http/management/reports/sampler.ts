@@ -1,6 +1,6 @@
 /**
- * Keeps a {@link QueueHistory} for each virtual host, and one for Service Bus. Requests record what they read. Between requests
- * it samples Service Bus and every virtual host that this gateway has open.
+ * Keeps a {@link QueueHistory} for each virtual host, and one for Service Bus. Requests record what they read. Between
+ * requests it samples Service Bus and every virtual host that this gateway has open.
  */
 
 import type { RunningBroker } from "@amqp/broker";
@@ -16,7 +16,9 @@ import { Rates } from "./rates.ts";
 import { sumOf, sumStats, TotalsHistory } from "./totals.ts";
 
 const INTERVAL_MS = 5_000;
-/** A round is followed by a pause this many times as long, so that sampling many queues takes at most 1% of the time. */
+/**
+ * A round is followed by a pause this many times as long, so that sampling many queues takes at most 1% of the time.
+ */
 const PAUSE_RATIO = 100;
 const MAX_PAUSE_MS = 300_000;
 
@@ -77,7 +79,10 @@ export class Sampler {
     }, pauseMs).unref();
   }
 
-  /** Adds one sample to the history. Never rejects. A failure leaves a gap in the history, and health checks report its cause. */
+  /**
+   * Adds one sample to the history. Never rejects. A failure leaves a gap in the history, and health checks report its
+   * cause.
+   */
   async #sample(): Promise<void> {
     const failed = (error: unknown): void => this.#log.debug({ err: error }, "queues could not be sampled");
     const [time, vhosts] = [Date.now(), new Map<string, Point>()];

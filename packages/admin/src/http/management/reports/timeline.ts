@@ -1,7 +1,13 @@
-/** Rows of numbers over time, in a bounded typed array. The latest rows are kept as they came, and older ones are merged into steps. */
+/**
+ * Rows of numbers over time, in a bounded typed array. The latest rows are kept as they came, and older ones are merged
+ * into steps.
+ */
 
 export interface TimelineShape {
-  /** The first columns are levels, of which a step keeps the last. The others are rates since the row before, which it averages. */
+  /**
+   * The first columns are levels, of which a step keeps the last. The others are rates since the row before, which it
+   * averages.
+   */
   readonly levels: number;
   readonly columns: number;
   readonly exactRows: number;

@@ -37,7 +37,10 @@ export class TotalsHistory {
     this.#vhosts.delete(vhost);
   }
 
-  /** The sums over these virtual hosts, the oldest first. One that is no longer sampled keeps its last depth, and has no traffic. */
+  /**
+   * The sums over these virtual hosts, the oldest first. One that is no longer sampled keeps its last depth, and has no
+   * traffic.
+   */
   of(names: readonly string[], hasEntities: boolean): readonly Point[] {
     const rounds = this.#rounds.rows();
     const sums: number[][] = rounds.map(() => []);

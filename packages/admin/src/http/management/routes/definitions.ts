@@ -1,4 +1,7 @@
-/** `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions` does. */
+/**
+ * `definitions` of the management API: RabbitMQ's definitions file, written and read as `amqp-gateway definitions`
+ * does.
+ */
 
 import { type Management, RABBITMQ_VERSION } from "@amqp/protocols";
 import * as v from "valibot";
@@ -29,7 +32,9 @@ export const DEFINITIONS_ROUTES: readonly Route[] = [
 
 type Request = RequestTo<":vhostName?">;
 
-/** Exports all virtual hosts that the user may use, or one. The export of one omits its name, so another can import it. */
+/**
+ * Exports all virtual hosts that the user may use, or one. The export of one omits its name, so another can import it.
+ */
 async function writeDefinitions(
   { session, audit, options, vhostName: vhost }: Request & { readonly options: v.InferOutput<typeof ExportOptions> },
   { about, broker, isReadOnly }: Api,

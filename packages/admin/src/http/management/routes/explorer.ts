@@ -1,4 +1,7 @@
-/** The routes that browse, search, group, move, repair and discard messages, for AMQP queues and Service Bus entities alike. */
+/**
+ * The routes that browse, search, group, move, repair and discard messages, for AMQP queues and Service Bus entities
+ * alike.
+ */
 import {
   type BrowsedMessage,
   groupDeadLetters,

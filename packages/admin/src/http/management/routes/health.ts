@@ -20,7 +20,10 @@ const healthy: Handler = async (_, { health }) => {
   return { status: 503, body: { status: "failed", reason: problems.join("; ") } };
 };
 
-/** All gateways share the storage. If `local-alarms` failed too, readiness probes would keep away the consumers that can free it. */
+/**
+ * All gateways share the storage. If `local-alarms` failed too, readiness probes would keep away the consumers that can
+ * free it.
+ */
 const withoutAlarms: Handler = async (request, api) => {
   const answer = await healthy(request, api);
   if (answer.status !== 200) return answer;

@@ -1,4 +1,5 @@
-// The NATS client's interface on the model. This is the port below Service Bus's `Store`: all code above it is the product's.
+// The NATS client's interface on the model. This is the port below Service Bus's `Store`: all code above it is the
+// product's.
 import { createInbox, MsgHdrsImpl, type NatsConnection } from "@nats-io/nats-core";
 import type { ModelServer, Subscriber } from "./server.ts";
 import type { Published } from "./stream.ts";

@@ -1,4 +1,5 @@
-// What the simulation of Service Bus assumes about NATS. Each row runs through `Store`, on the model and on a real nats-server.
+// What the simulation of Service Bus assumes about NATS. Each row runs through `Store`, on the model and on a real
+// nats-server.
 
 import { quietLog } from "@amqp/harness/fake.ts";
 import { startNats } from "@amqp/harness/nats-server.ts";

@@ -1,5 +1,6 @@
-// A model of a single nats-server with one stream: routes messages between clients, and answers the part of JetStream's API that
-// Service Bus uses. An unknown request throws. It uses the global timers, so it runs on real and on virtual time.
+// A model of a single nats-server with one stream: routes messages between clients, and answers the part of JetStream's
+// API that Service Bus uses. An unknown request throws. It uses the global timers, so it runs on real and on virtual
+// time.
 import { type ConsumerConfig, ModelConsumer, type Router } from "./consumer.ts";
 import { ModelStream, matches, type Published, refusal, withHeaders } from "./stream.ts";
 

@@ -1,4 +1,5 @@
-// A model of one JetStream stream, with conditional batches, rollups, message lifetimes, schedules and its size in bytes.
+// A model of one JetStream stream, with conditional batches, rollups, message lifetimes, schedules and its size in
+// bytes.
 
 export interface Published {
   readonly subject: string;

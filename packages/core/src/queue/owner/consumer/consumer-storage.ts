@@ -1,6 +1,6 @@
 /**
- * Connects one level of the state to its JetStream consumer: one pull for what the state demands, and a takeover whenever the
- * consumer may have delivered a message that did not arrive.
+ * Connects one level of the state to its JetStream consumer: one pull for what the state demands, and a takeover
+ * whenever the consumer may have delivered a message that did not arrive.
  */
 
 import { TaskStatus } from "@amqp/jetstream/util";
@@ -32,7 +32,9 @@ import { sendDeferred, Takeover } from "./takeover.ts";
 const RETRY_DELAY_MS = 250;
 /** How long a message that JetStream has delivered may be on its way. */
 const TRANSIT_MS = 500;
-/** A quiet consumer's sequence is compared after so many ticks: first when the pulls of the previous owner have expired. */
+/**
+ * A quiet consumer's sequence is compared after so many ticks: first when the pulls of the previous owner have expired.
+ */
 const FIRST_AUDIT_TICKS = 3;
 const AUDIT_INTERVAL_TICKS = 30;
 
@@ -43,7 +45,10 @@ const SKIP_MIN_MESSAGES = 10_000;
 const MAX_SETTLED_RANGES = 50;
 
 export interface OwnerSteps {
-  /** Resolves when the gateways have reported their deliveries; with `isRequeueing`, when absent ones have lost theirs too. */
+  /**
+   * Resolves when the gateways have reported their deliveries; with `isRequeueing`, when absent ones have lost theirs
+   * too.
+   */
   awaitHeldReports(options: { isRequeueing: boolean }): Promise<void>;
   /** Gets the consumer's state as the previous owner left it. */
   inherit(level: Level, state: ConsumerState): void;
@@ -102,7 +107,10 @@ export class ConsumerStorage implements LevelStorage {
     this.#status = new TaskStatus({ name: "recovery", failure: "recovering a queue failed", fields, log: parts.log });
   }
 
-  /** Begins a takeover. `mayBeDamaged`: a NATS server has restarted, so the leader checks the consumer before it delivers. */
+  /**
+   * Begins a takeover. `mayBeDamaged`: a NATS server has restarted, so the leader checks the consumer before it
+   * delivers.
+   */
   resync(mayBeDamaged: boolean = false): void {
     this.#parts.state.takeoverNeeded(this.level);
     this.faults++;
@@ -250,7 +258,9 @@ export class ConsumerStorage implements LevelStorage {
     }
   }
 
-  /** Resolves to the state once every delivery that it counts has arrived. Otherwise to undefined: a takeover has begun. */
+  /**
+   * Resolves to the state once every delivery that it counts has arrived. Otherwise to undefined: a takeover has begun.
+   */
   async confirm(read: () => Promise<ConsumerState | undefined>): Promise<ConsumerState | undefined> {
     const { faults, mark: before = 0 } = this;
     const state = await read();

@@ -1,6 +1,7 @@
 /**
- * Keeps JetStream's list of messages to redeliver short. The server shifts that whole list for each acknowledgement of a listed
- * message, so purging half a million of them would keep it busy for minutes. The owner redelivers from its own unsettled map, so a NAK can wait.
+ * Keeps JetStream's list of messages to redeliver short. The server shifts that whole list for each acknowledgement of
+ * a listed message, so purging half a million of them would keep it busy for minutes. The owner redelivers from its own
+ * unsettled map, so a NAK can wait.
  */
 
 const MAX_LISTED = 4_096;
@@ -29,7 +30,10 @@ export class NakWindow {
     for (const sequence of this.#listed) if (!isKnown(sequence)) this.#listed.delete(sequence);
   }
 
-  /** Offers the waiting NAKs in order, once half of the window is free. `retry` calls {@link admit} if it still wants the NAK. */
+  /**
+   * Offers the waiting NAKs in order, once half of the window is free. `retry` calls {@link admit} if it still wants
+   * the NAK.
+   */
   release(retry: (sequence: number) => void): void {
     if (this.#waiting.size === 0 || this.#listed.size > MAX_LISTED / 2) return;
     for (const sequence of this.#waiting) {

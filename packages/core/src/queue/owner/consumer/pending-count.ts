@@ -1,9 +1,10 @@
 /**
  * Counts the messages of a queue that its consumer has not delivered yet.
  *
- * The consumer's own number can lag a PubAck, includes messages outside the bindings' intervals, and counts a message twice if
- * filters overlap. A temporary consumer is exact, but makes the server visit every matching subject. So an exact count is kept:
- * deliveries to the owner are subtracted, and only the part of the stream that was added since is counted.
+ * The consumer's own number can lag a PubAck, includes messages outside the bindings' intervals, and counts a message
+ * twice if filters overlap. A temporary consumer is exact, but makes the server visit every matching subject. So an
+ * exact count is kept: deliveries to the owner are subtracted, and only the part of the stream that was added since is
+ * counted.
  */
 import { isClosing, type Queue, type Topology } from "@amqp/topology";
 import { isDisjoint } from "@amqp/translator";
@@ -90,7 +91,10 @@ export class PendingCount {
     }
   }
 
-  /** Counts the undelivered messages. Without the stream's end at the start of the count, it is quick: it may miss the last milliseconds. */
+  /**
+   * Counts the undelivered messages. Without the stream's end at the start of the count, it is quick: it may miss the
+   * last milliseconds.
+   */
   async read(state: ConsumerState, queue: Queue, streamEnd: number | undefined): Promise<Pending> {
     const quick = streamEnd === undefined;
     const own = { messages: state.pending, above: state.delivered };

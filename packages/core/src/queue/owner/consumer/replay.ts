@@ -1,4 +1,7 @@
-/** Prepares the takeover of a consumer that NATS keeps in memory, and may therefore have lost and the leader have rebuilt. */
+/**
+ * Prepares the takeover of a consumer that NATS keeps in memory, and may therefore have lost and the leader have
+ * rebuilt.
+ */
 import { type Checkpoint, isSettled, lastSettled, settledUpTo } from "../../../ports/checkpoint.ts";
 import type { ConsumerState, PulledMessage } from "../../../ports/jetstream.ts";
 import { storageOf } from "../../../ports/queue-storage.ts";
@@ -52,8 +55,8 @@ export class Replay {
   }
 
   /**
-   * Whether a pulled message has to wait for a takeover, which brings it again. It comes from a new consumer, and the checkpoint would
-   * discard it. Only a takeover can tell whether the old consumer had skipped it.
+   * Whether a pulled message has to wait for a takeover, which brings it again. It comes from a new consumer, and the
+   * checkpoint would discard it. Only a takeover can tell whether the old consumer had skipped it.
    */
   defers({ sequence, attempts }: PulledMessage): boolean {
     const level = this.#level;
@@ -87,7 +90,10 @@ export class Replay {
     if (suspect <= seenUpTo) level.suspect(suspect);
   }
 
-  /** A returning server creates its consumers again with their old starts, which are wrong if the stream has lost its tail since. */
+  /**
+   * A returning server creates its consumers again with their old starts, which are wrong if the stream has lost its
+   * tail since.
+   */
   #requireKnownStart({ deliveredSequence, delivered }: ConsumerState): void {
     const { name, progress } = this.#level;
     const queue = this.#parts.topology.queue(name);

@@ -84,7 +84,8 @@ export class Takeover {
       unsettled
         .entriesOf(this.#level)
         .some(({ ackSubject, sequence }) => ackSubject === undefined && sequence > above && sequence <= upTo);
-    // Behind a checkpoint there is no history, and the previous owner had the messages up to a reported one in memory too.
+    // Behind a checkpoint there is no history, and the previous owner had the messages up to a reported one in memory
+    // too.
     const mustReach =
       this.#level.progress.isUnreplicated &&
       state.deliversAll !== true &&
@@ -126,7 +127,10 @@ export class Takeover {
     return await this.#readState();
   }
 
-  /** Sends the deferred settlements, and the recent acknowledgements that are not yet in `repeated`. Yields after each batch. */
+  /**
+   * Sends the deferred settlements, and the recent acknowledgements that are not yet in `repeated`. Yields after each
+   * batch.
+   */
   *#sendAcknowledgements({ ackFloor, delivered }: ConsumerState, repeated: Set<number>): Generator<void> {
     const { jetstream, acks } = this.#parts;
     const level = this.#level;
@@ -145,7 +149,10 @@ export class Takeover {
     yield;
   }
 
-  /** A server that was killed does not know its latest deliveries, and ignores their acknowledgements until it has made them again. */
+  /**
+   * A server that was killed does not know its latest deliveries, and ignores their acknowledgements until it has made
+   * them again.
+   */
   async #hasForgotten({ delivered, filters }: ConsumerState): Promise<boolean> {
     return this.#highest > delivered && (await anyAbove(this.#parts.jetstream, filters, delivered, this.#highest));
   }
@@ -181,8 +188,8 @@ export class Takeover {
   }
 
   /**
-   * Naks the unknown sequences. While `known` is far from the size `target`, each batch is pulled at once, before a purge can
-   * cancel its naks.
+   * Naks the unknown sequences. While `known` is far from the size `target`, each batch is pulled at once, before a
+   * purge can cancel its naks.
    */
   async #nakSpan(state: ConsumerState, known: Set<number>, target: number): Promise<void> {
     const { ackFloor, delivered, deliveredSequence } = state;
@@ -210,8 +217,8 @@ export class Takeover {
   }
 
   /**
-   * Pulls up to `count` messages, and adds those up to the sequence `upTo` to `known`. Returns their number, or undefined if
-   * JetStream has no more of them.
+   * Pulls up to `count` messages, and adds those up to the sequence `upTo` to `known`. Returns their number, or
+   * undefined if JetStream has no more of them.
    */
   async #fetch(count: number, upTo: number, known?: Set<number>): Promise<number | undefined> {
     this.#steps.check();

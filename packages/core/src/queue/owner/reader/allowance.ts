@@ -1,8 +1,9 @@
 /**
- * Keeps a gateway's crash from flagging a whole backlog as redelivered. No consumer remembers the deliveries, so each checkpoint states
- * how many further messages its owner may take, and the next owner flags only those.
+ * Keeps a gateway's crash from flagging a whole backlog as redelivered. No consumer remembers the deliveries, so each
+ * checkpoint states how many further messages its owner may take, and the next owner flags only those.
  *
- * While the stream refuses checkpoints, the owners take the messages up to `Fleet.unbounded` instead, and a crash flags them all.
+ * While the stream refuses checkpoints, the owners take the messages up to `Fleet.unbounded` instead, and a crash flags
+ * them all.
  */
 
 import { dropHeadLimit } from "../../../policies/effective.ts";
@@ -13,7 +14,9 @@ import type { OwnerParts } from "../parts.ts";
 
 /** The smallest allowance. A larger one makes a burst wait for fewer checkpoints, and a crash flag more messages. */
 const MIN_AHEAD = 256;
-/** The largest allowance. It is part of the stored format: an owner assumes it if the trim has removed the checkpoint. */
+/**
+ * The largest allowance. It is part of the stored format: an owner assumes it if the trim has removed the checkpoint.
+ */
 const MAX_AHEAD = 32_768;
 /** A checkpoint allows this multiple of the messages taken since the previous one. It trades as `MIN_AHEAD` does. */
 const GROWTH_FACTOR = 8;
@@ -74,7 +77,10 @@ export class Allowance {
     };
   }
 
-  /** Derives the messages to flag from the previous owner's checkpoint. `suspect`: the stream's end at a gateway's latest crash. */
+  /**
+   * Derives the messages to flag from the previous owner's checkpoint. `suspect`: the stream's end at a gateway's
+   * latest crash.
+   */
   inherit(stored: Checkpoint | undefined, suspect: number): void {
     const { seenUpTo, ahead = Number.POSITIVE_INFINITY } = stored ?? { seenUpTo: 0, ahead: MAX_AHEAD };
     const { state, topology } = this.#parts;
@@ -101,7 +107,10 @@ export class Allowance {
     return this.#taken < this.#storedLimit;
   }
 
-  /** Counts a message and flags it if it is in doubt, before the state gets it. `isInside`: a binding of the queue holds it. */
+  /**
+   * Counts a message and flags it if it is in doubt, before the state gets it. `isInside`: a binding of the queue holds
+   * it.
+   */
   take(sequence: number, isInside: boolean): void {
     if (sequence > this.#unboundedUpTo) this.#taken++;
     const doubt = this.#doubt;
@@ -140,7 +149,10 @@ export class Allowance {
     };
   }
 
-  /** Counts the messages whose dead letters are not stored. They are unsettled, so the next owner counts them against the allowance. */
+  /**
+   * Counts the messages whose dead letters are not stored. They are unsettled, so the next owner counts them against
+   * the allowance.
+   */
   get #dying(): number {
     const { unsettled } = this.#parts.state;
     return unsettled.dying === 0

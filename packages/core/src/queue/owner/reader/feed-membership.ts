@@ -16,7 +16,9 @@ export class FeedMembership extends Membership {
     this.#feed = feed;
   }
 
-  /** Whether the feed may have an untaken message up to `end`. Can also be true if the owner took one during the call. */
+  /**
+   * Whether the feed may have an untaken message up to `end`. Can also be true if the owner took one during the call.
+   */
   override async hasUnread(end: number): Promise<boolean> {
     const feed = this.#feed;
     const { added, sequences } = feed;
@@ -24,7 +26,10 @@ export class FeedMembership extends Membership {
     return !this.#parts.streamReader.facts.isEmpty(feed.takenUpTo, end);
   }
 
-  /** Whether the feed has messages, or stands still before the stream's end. A stuck reader thus shows as a stall of its queues. */
+  /**
+   * Whether the feed has messages, or stands still before the stream's end. A stuck reader thus shows as a stall of its
+   * queues.
+   */
   override async seemsUnread(end: number): Promise<boolean> {
     const { position, sequences } = this.#feed;
     const { facts } = this.#parts.streamReader;

@@ -1,6 +1,7 @@
 /**
- * Brings a level without a consumer into step with its checkpoint, the records of transactions, and what the gateways hold. NATS
- * has no state of the level that it could lose, so every takeover after the first one only adds what the gateways have reported.
+ * Brings a level without a consumer into step with its checkpoint, the records of transactions, and what the gateways
+ * hold. NATS has no state of the level that it could lose, so every takeover after the first one only adds what the
+ * gateways have reported.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
 import { settledUpTo } from "../../../ports/checkpoint.ts";
@@ -117,7 +118,10 @@ function learnSettled(storage: Recovering, sequences: readonly number[]): void {
   storage.bindingChanged();
 }
 
-/** Takes the messages up to the last one that a gateway has reported, or that is dying. The previous owner had all of them in memory. */
+/**
+ * Takes the messages up to the last one that a gateway has reported, or that is dying. The previous owner had all of
+ * them in memory.
+ */
 async function takeReported({ state, streamReader, conditions }: OwnerParts, storage: Recovering): Promise<void> {
   const { level, feed } = storage;
   let end = state.unsettled.entriesOf(level).reduce((max, { sequence }) => Math.max(max, sequence), 0);
