@@ -54,6 +54,7 @@ async function addedId(sequence: number): Promise<string | undefined> {
   } as const;
   const source = {
     management: { settings: undefined, sync: async () => undefined, exchanges: () => [] },
+    checkMessage: () => undefined,
     ensureQueue: async () => 0,
     subscribe: async (_queue: string, _prefetch: number, receiver: DeliveryReceiver) =>
       receiver.deliver(fake(stored), vi.fn(), vi.fn()),

@@ -204,7 +204,7 @@ it.for([
     const parts = {
       state,
       topology: { root: "amqp" },
-      deadLetters: { send: async () => isStored, owed: new Set() },
+      deadLetters: { send: async () => isStored, owed: new Set<never>() },
       acks: { add },
       hasEnded: vi.fn(),
       changed: vi.fn(),
