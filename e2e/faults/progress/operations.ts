@@ -195,8 +195,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     },
   },
   backup: {
-    rounds: 100,
-    awaitsBacklog: true,
+    // The announced exception: a backup must reach the stream's end, and fails after a minute without getting closer.
+    rounds: Number.POSITIVE_INFINITY,
     async prepare({ natsUrl }) {
       // Loads the program, which is not the broker's work.
       await runCommand(["--version"]);

@@ -2,7 +2,7 @@
 // and for a fixed number of further rounds. The table measures a wait by the messages that the background completes
 // meanwhile, not by the clock.
 import { expect, it } from "vitest";
-import { isFullRun, SAMPLE, sample } from "../../harness/full-run.ts";
+import { SAMPLE, sample } from "../../harness/full-run.ts";
 import { randomOf } from "../../harness/random.ts";
 import { BACKGROUNDS, type Background, PREFETCH, QUEUES } from "./backgrounds.ts";
 import { OPERATIONS, type Operation, QUIET, type Run } from "./operations.ts";
@@ -110,32 +110,28 @@ const rows = [...REPORTED, ...sample(drawn, 3)].map((row) => ({
   title: `beside ${row.background}, with ${JSON.stringify(row.settings)}: ${row.operations.join(", ")}`,
 }));
 
-it.for(rows.map((row) => [row.title, row] as const))(
-  "%s",
-  { timeout: isFullRun ? 600_000 : 240_000 },
-  async ([, row]) => {
-    const background: Background = BACKGROUNDS[row.background];
-    const site = await openSite(row.settings);
-    const meter = await start(site, background);
-    const [kept, ...removable] = QUEUES;
-    const measureOf = async (name: string) => {
-      const operation = OPERATIONS[name] as Operation;
-      const run = await operation.prepare(site, (operation.removes && removable.pop()) || kept);
-      return () => meter.measure(name, run, limitOf(operation, background));
-    };
-    for (const name of row.operations) {
-      const { removes, repeats, noSlowerThan } = OPERATIONS[name] as Operation;
-      const measure = await measureOf(name);
-      const measureOther = noSlowerThan === undefined ? undefined : await measureOf(noSlowerThan);
-      const excess: number[] = [];
-      for (let run = 0; run < (repeats ? REPEATS : 1); run++) {
-        // The compared operation runs at the same time, so both meet the same bursts of the background.
-        const [other, { answer, work }] = await Promise.all([measureOther?.(), measure()]);
-        if (removes && background.hasStandingBacklog) expect(answer, name).toBeGreaterThan(background.backlog / 2);
-        excess.push(work - (other?.work ?? work));
-      }
-      // A worker settles its prefetch at once, so two equal waits can differ by that much.
-      expect(median(excess), `${name}, beyond ${noSlowerThan}`).toBeLessThanOrEqual(PREFETCH);
+it.for(rows.map((row) => [row.title, row] as const))("%s", { timeout: 600_000 }, async ([, row]) => {
+  const background: Background = BACKGROUNDS[row.background];
+  const site = await openSite(row.settings);
+  const meter = await start(site, background);
+  const [kept, ...removable] = QUEUES;
+  const measureOf = async (name: string) => {
+    const operation = OPERATIONS[name] as Operation;
+    const run = await operation.prepare(site, (operation.removes && removable.pop()) || kept);
+    return () => meter.measure(name, run, limitOf(operation, background));
+  };
+  for (const name of row.operations) {
+    const { removes, repeats, noSlowerThan } = OPERATIONS[name] as Operation;
+    const measure = await measureOf(name);
+    const measureOther = noSlowerThan === undefined ? undefined : await measureOf(noSlowerThan);
+    const excess: number[] = [];
+    for (let run = 0; run < (repeats ? REPEATS : 1); run++) {
+      // The compared operation runs at the same time, so both meet the same bursts of the background.
+      const [other, { answer, work }] = await Promise.all([measureOther?.(), measure()]);
+      if (removes && background.hasStandingBacklog) expect(answer, name).toBeGreaterThan(background.backlog / 2);
+      excess.push(work - (other?.work ?? work));
     }
-  },
-);
+    // A worker settles its prefetch at once, so two equal waits can differ by that much.
+    expect(median(excess), `${name}, beyond ${noSlowerThan}`).toBeLessThanOrEqual(PREFETCH);
+  }
+});

@@ -57,7 +57,8 @@ describe.skipIf(whyNoPodman())("the image", () => {
 
   it("has only the gateway's production dependencies", async () => {
     const container = await run({ command: ["dev"] });
-    const folders = (await container.exec("ls", "/opt/amqp/node_modules/.pnpm")).match(/^\S+?@[^_\s]+/gm) ?? [];
+    const listing = await container.exec("sh", "-c", "cd /opt/amqp/node_modules/.pnpm && printf '%s\\n' *");
+    const folders = listing.match(/^\S+?@[^_\s]+/gm) ?? [];
     expect(new Set(folders.map((name) => name.replace("+", "/")))).toEqual(productionPackages());
   });
 

@@ -27,6 +27,7 @@ function inventory(messages: number) {
     return {};
   };
   const connection = {
+    options: { inboxPrefix: undefined },
     subscribe,
     isClosed: () => false,
     status: () => Object.assign((async function* () {})(), { stop: vi.fn() }),

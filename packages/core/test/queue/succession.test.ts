@@ -200,7 +200,12 @@ it.for([
   "a message is settled only if its dead letter is stored (stored: %s, still held: %s)",
   async ([isStored, isHeld, calls]) => {
     const [deadLettered, add, has] = [vi.fn(), vi.fn(), vi.fn().mockReturnValue(true)];
-    const state = { policy: { deadLetter: {} }, unsettled: { has }, deadLettered, isCongested: false };
+    const state = {
+      policy: { deadLetter: { exchange: "dead" } },
+      unsettled: { has },
+      deadLettered,
+      isCongested: false,
+    };
     const parts = {
       state,
       topology: { root: "amqp" },
@@ -253,6 +258,7 @@ describe("an owner", () => {
     };
     const state = {
       levels: [],
+      policy: undefined,
       consumers: { size: 0 },
       unsettled: { entries: new Map(), entriesOf: () => [], sequencesOf: () => [] },
       sessions: { remove: () => true },
