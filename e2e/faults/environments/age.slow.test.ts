@@ -36,6 +36,7 @@ const NOT_HERE: Readonly<Record<string, string>> = {
   "cli/output": "a command's progress",
   "management/listener": "lasts for one request",
   "shovels/pump": "lasts for one stop",
+  "shovels/calls/waiting-requests": "lasts as long as its shovel",
   wait: "lasts for one wait",
   "stream/space": "lasts while the storage is full",
 };

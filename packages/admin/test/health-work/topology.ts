@@ -71,6 +71,10 @@ export function drawBroker(count: number, seed: number, round: number): RunningB
   const gather = (items: readonly object[]) => async () => ({ items, missing: [] });
   const inspector = {
     leads: true,
+    share: () => undefined,
+    shared: gather([]),
+    sizes: async () => new Map(),
+    idOf: () => undefined,
     mutes: () => [{ kind: "consumers-missing", type: "queue", name: "^queue-1", isPattern: true, id: 0 }],
     exchanges: () => exchanges,
     bindings: (queue: string) => bindings.get(queue),
