@@ -16,3 +16,7 @@ it("the model skips the redelivery of a message that was deleted while its serve
 it("a length limit counts a message that was lost on its way to the backlog's reader", async () => {
   expect(await simulate("2001999", "1")).toBe("0 of 1 runs failed\n");
 });
+
+it("an owner that has ended schedules no checkpoint", async () => {
+  expect(await simulate("2003026", "1")).toBe("0 of 1 runs failed\n");
+});

@@ -30,5 +30,5 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
     ["links/outcomes.ts", " && this.#session !== undefined) {", ") {"],
     ["links/outcomes.ts", 'delivery.settle({ type: "rejected", error }), SESSION', "undefined, SESSION"],
   ],
-  "retries-unpaced": [["queue/settlement.ts", "kept.nextDelayMs(cause)", "10_000"]],
+  "retries-unpaced": [["queue/settlement.ts", "kept.nextDelayMs(cause, sequence)", "10_000"]],
 };

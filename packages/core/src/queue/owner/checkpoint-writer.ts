@@ -38,6 +38,7 @@ export class CheckpointWriter {
   changed(): void {
     const { epoch, changes, stored } = this.#level.progress;
     if (this.#isDue || this.#latest !== undefined || changes === stored.changes || epoch === undefined) return;
+    if (this.#parts.hasEnded()) return;
     this.#isDue = true;
     this.#parts.checkpoints.add(() => {
       this.#isDue = false;
