@@ -8,12 +8,15 @@ import { fill, type Site } from "./site.ts";
 
 export const QUEUES = ["jobs0", "jobs1", "jobs2", "jobs3", "jobs4"] as const;
 export const PREFETCH = 250;
+const FLOOD_OUTSTANDING = 1_000;
 const JOB = Buffer.alloc(1_024);
 
 export interface Background {
   readonly needsProfile?: true;
   /** The most messages that each of its queues has at a time. */
   readonly backlog: number;
+  /** The publishes of each queue that await their confirms. They wait for the disk outside the gateway's window. */
+  readonly outstanding?: number;
   /** The backlog is ready in the queue, and waits for slow workers. A purge or deletion must not deliver it first. */
   readonly hasStandingBacklog?: true;
   /**
@@ -91,6 +94,7 @@ const workersThatKeepUp: Background = {
 
 const flood: Background = {
   backlog: 4_000,
+  outstanding: FLOOD_OUTSTANDING,
   async prepare(site, queue, completed) {
     const channel = await site.channel();
     await channel.assertQueue(queue, { messageTtl: 500 });
@@ -104,7 +108,7 @@ const flood: Background = {
         }),
       );
     return async () => {
-      for (let outstanding = 0; outstanding < 1_000; outstanding++) publish();
+      for (let outstanding = 0; outstanding < FLOOD_OUTSTANDING; outstanding++) publish();
     };
   },
 };

@@ -98,8 +98,9 @@ async function start(site: Site, background: Background): Promise<Meter> {
   return meter;
 }
 
-function limitOf({ rounds, awaitsBacklog }: Operation, { backlog }: Background): number {
-  return rounds * WINDOW_MESSAGES + (awaitsBacklog ? BACKLOG_TURNS * QUEUES.length * backlog : 0);
+function limitOf({ rounds, awaitsBacklog }: Operation, { backlog, outstanding = 0 }: Background): number {
+  const perRound = WINDOW_MESSAGES + QUEUES.length * outstanding;
+  return rounds * perRound + (awaitsBacklog ? BACKLOG_TURNS * QUEUES.length * backlog : 0);
 }
 
 const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1] ?? 0;

@@ -63,6 +63,7 @@ describe("an owner's settlements", () => {
       checkpoints: { add: vi.fn() },
       log: { debug: vi.fn(), warn: vi.fn(), error: vi.fn() },
       isActive: () => true,
+      hasEnded: () => false,
     };
     const writer = new CheckpointWriter(fake(parts), fake({ name: "q", progress }), () => ({
       ahead: 1,
