@@ -210,7 +210,7 @@ it.for([
     const parts = {
       state,
       topology: { root: "amqp" },
-      deadLetters: { send: async () => isStored, owed: new Set<never>() },
+      deadLetters: { send: async () => isStored, owed: { add: vi.fn(), delete: vi.fn() } },
       acks: { add },
       hasEnded: vi.fn(),
       changed: vi.fn(),
