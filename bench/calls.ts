@@ -4,8 +4,8 @@
 //   node bench/calls.ts [ROUNDS]
 import { connect as connectNats } from "@nats-io/transport-node";
 import { connect } from "amqplib";
-import { startGateway } from "../e2e/harness/gateway.ts";
-import { Http, managementUrl } from "../e2e/harness/http.ts";
+import { startGateway } from "../e2e/harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../e2e/harness/gateways/http.ts";
 import { releaseAll } from "../e2e/harness/owned.ts";
 import { until } from "../e2e/harness/patience.ts";
 import { median } from "./row.ts";

@@ -6,7 +6,7 @@ import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from "@nats-i
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../e2e/harness/gateway.ts";
+import { type Gateway, startGateway } from "../e2e/harness/gateways/gateway.ts";
 import { releaseAll } from "../e2e/harness/owned.ts";
 
 /** Ratios gateway : raw bus, the least of several runs on a busy two-core machine. */

@@ -4,8 +4,8 @@
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { Http, managementUrl } from "../e2e/harness/http.ts";
-import { opsPort, scrape } from "../e2e/harness/ops.ts";
+import { Http, managementUrl } from "../e2e/harness/gateways/http.ts";
+import { opsPort, scrape } from "../e2e/harness/gateways/ops.ts";
 import { Amqpload, type Sample } from "./amqpload.ts";
 import { median } from "./row.ts";
 import { startOurs } from "./targets.ts";

@@ -7,10 +7,10 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { startRabbitMqWith } from "../e2e/clients/rabbitmq/rabbitmq.ts";
-import type { GatewayOptions } from "../e2e/harness/gateway.ts";
-import { LARGE_PAYLOADS, startNats } from "../e2e/harness/nats-server.ts";
+import { startSlowLink } from "../e2e/harness/faults/slow-link.ts";
+import type { GatewayOptions } from "../e2e/harness/gateways/gateway.ts";
+import { LARGE_PAYLOADS, startNats } from "../e2e/harness/nats/server.ts";
 import { releaseAll } from "../e2e/harness/owned.ts";
-import { startSlowLink } from "../e2e/harness/slow-link.ts";
 import { Amqpload } from "./amqpload.ts";
 import { waitBesideFlood } from "./beside-flood.ts";
 import { type FLOORS, runRelayed, startRelay } from "./everyday/floors.ts";

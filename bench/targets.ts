@@ -4,8 +4,8 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { type Gateway, type GatewayOptions, startGateway } from "../e2e/harness/gateway.ts";
-import { NatsCluster } from "../e2e/harness/nats-cluster.ts";
+import { type Gateway, type GatewayOptions, startGateway } from "../e2e/harness/gateways/gateway.ts";
+import { NatsCluster } from "../e2e/harness/nats/cluster.ts";
 import { familyOf } from "./processes.ts";
 
 const SCRIPT = fileURLToPath(new URL("rabbitmq.sh", import.meta.url));

@@ -1,6 +1,6 @@
 // The brokers of main.ts, which it stops and kills beside their backlogs.
 import { startRabbitMqWith } from "../../e2e/clients/rabbitmq/rabbitmq.ts";
-import { type GatewayOptions, startGateway } from "../../e2e/harness/gateway.ts";
+import { type GatewayOptions, startGateway } from "../../e2e/harness/gateways/gateway.ts";
 import { temporaryFolder } from "../../e2e/harness/owned.ts";
 import { familyOf } from "../processes.ts";
 

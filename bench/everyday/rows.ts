@@ -1,10 +1,10 @@
 // The request-by-request patterns beside RabbitMQ and NATS alone, on three servers, and over a slow link.
 
-import { startGateway } from "../../e2e/harness/gateway.ts";
-import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
-import { startNats } from "../../e2e/harness/nats-server.ts";
+import { ROUND_TRIP_MS, type SlowLink, startSlowLink } from "../../e2e/harness/faults/slow-link.ts";
+import { startGateway } from "../../e2e/harness/gateways/gateway.ts";
+import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
+import { startNats } from "../../e2e/harness/nats/server.ts";
 import { entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
-import { ROUND_TRIP_MS, type SlowLink, startSlowLink } from "../../e2e/harness/slow-link.ts";
 import { median, type OwnRow } from "../row.ts";
 import { startOurs, startReference } from "../targets.ts";
 import { FLOORS, runFloor, runRelayed, startRelay } from "./floors.ts";

@@ -1,9 +1,9 @@
 // The time from the start of the image's container with `dev` until it answers its health check on a published port.
 import { setTimeout as sleep } from "node:timers/promises";
-import { buildImage, IMAGE } from "../../e2e/harness/image.ts";
+import { buildImage, IMAGE } from "../../e2e/harness/containers/image.ts";
+import { Podman, whyNoPodman } from "../../e2e/harness/containers/podman.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { PATIENCE } from "../../e2e/harness/patience.ts";
-import { Podman, whyNoPodman } from "../../e2e/harness/podman.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";
 
 const ROUNDS = 7;

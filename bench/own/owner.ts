@@ -2,9 +2,9 @@
 // ends. AMQP_BENCH_BASELINE names the program of another build, which then runs in alternating rounds.
 import { setTimeout as sleep } from "node:timers/promises";
 import amqp, { type Channel } from "amqplib";
-import { BIN, type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
-import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
-import { startNats } from "../../e2e/harness/nats-server.ts";
+import { BIN, type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
+import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
+import { startNats } from "../../e2e/harness/nats/server.ts";
 import { until } from "../../e2e/harness/patience.ts";
 import type { Amqpload, Sample } from "../amqpload.ts";
 import { residentKib } from "../processes.ts";

@@ -1,7 +1,7 @@
 // What the gateway's own check of rights costs under the profile: CPU per message, and memory per connected user.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, connect } from "amqplib";
-import { Http, managementUrl } from "../../e2e/harness/http.ts";
+import { Http, managementUrl } from "../../e2e/harness/gateways/http.ts";
 import { KeyServer, now, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
 import { cpuSeconds, residentKib } from "../processes.ts";
 import { type Finding, median, type OwnRow } from "../row.ts";

@@ -2,8 +2,8 @@
 // pauses them.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Channel, connect } from "amqplib";
-import { type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
-import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
+import { type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
+import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
 import { cpuSeconds, residentKib } from "../processes.ts";
 import type { OwnRow } from "../row.ts";
 

@@ -1,8 +1,8 @@
 // A stream for each virtual host: how the load spreads over six servers, and what idle tenants cost.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
-import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
-import { startNats } from "../../e2e/harness/nats-server.ts";
+import { type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
+import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
+import { startNats } from "../../e2e/harness/nats/server.ts";
 import type { Amqpload } from "../amqpload.ts";
 import { cpuSeconds, residentKib } from "../processes.ts";
 import { median, type OwnRow } from "../row.ts";

@@ -1,7 +1,7 @@
 // How long one client's work pauses the others: node bench/pauses/main.ts [SCENARIO...] [--size N] [--hip]
 // [--reference] [--bin GATEWAY]
 import { parseArgs } from "node:util";
-import { BIN } from "../../e2e/harness/gateway.ts";
+import { BIN } from "../../e2e/harness/gateways/gateway.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
 import { amqp10, close, commit, evict, expiry, reject, remote, requeue, takeover } from "./messages.ts";

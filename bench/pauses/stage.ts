@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelModel, connect } from "amqplib";
 import { freePorts } from "../../e2e/harness/free-ports.ts";
-import { type Gateway, type GatewayOptions, startGateway } from "../../e2e/harness/gateway.ts";
-import { LARGE_PAYLOADS, startNats } from "../../e2e/harness/nats-server.ts";
-import { signal } from "../../e2e/harness/probed.ts";
+import { type Gateway, type GatewayOptions, startGateway } from "../../e2e/harness/gateways/gateway.ts";
+import { signal } from "../../e2e/harness/gateways/probed.ts";
+import { LARGE_PAYLOADS, startNats } from "../../e2e/harness/nats/server.ts";
 import { startReference } from "../backlog/brokers.ts";
 import { Bystander, EXCHANGE } from "../backlog/bystander.ts";
 import { cpuSeconds, residentKib } from "../processes.ts";

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
-import { type Gateway, startGateway } from "../../e2e/harness/gateway.ts";
+import { type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { cpuSeconds, familyOf } from "../processes.ts";
 import { requeueOnNats } from "./nats-alone.ts";

@@ -2,7 +2,7 @@
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SteadyClients, startGateways } from "../../e2e/faults/cluster/steady-clients.ts";
-import { NatsCluster } from "../../e2e/harness/nats-cluster.ts";
+import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";
 

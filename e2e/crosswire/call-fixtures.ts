@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { headers, type Msg, type MsgHdrs } from "@nats-io/transport-node";
 import type { Channel, ConsumeMessage, Options } from "amqplib";
 import { expect } from "vitest";
-import type { Http } from "../harness/http.ts";
+import type { Http } from "../harness/gateways/http.ts";
 import { until } from "../harness/patience.ts";
 
 export const TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";

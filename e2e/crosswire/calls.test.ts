@@ -10,12 +10,12 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
-import { bootGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../harness/http.ts";
-import { startNats } from "../harness/nats-server.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../harness/gateways/http.ts";
+import { twoGateways } from "../harness/gateways/two-gateways.ts";
+import { startNats } from "../harness/nats/server.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../harness/rhea/links.ts";
-import { twoGateways } from "../harness/two-gateways.ts";
 import { runCommand } from "../operations/cli/run.ts";
 import { caller, define, doubler, errorOf, fromNats, stateOf, TRACE, toHeaders, toNats } from "./call-fixtures.ts";
 

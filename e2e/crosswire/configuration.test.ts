@@ -13,8 +13,8 @@ import {
   queueName,
   until,
 } from "../harness/amqplib/session.ts";
-import { type NatsClient, openNats } from "../harness/nats-client.ts";
-import { target } from "../harness/target.ts";
+import { target } from "../harness/gateways/target.ts";
+import { type NatsClient, openNats } from "../harness/nats/client.ts";
 
 let natsClient: NatsClient;
 

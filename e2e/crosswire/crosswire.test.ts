@@ -3,8 +3,8 @@ import type { Msg } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
-import type { BootedGateway } from "../harness/booted.ts";
-import { type NatsClient, openNats } from "../harness/nats-client.ts";
+import type { BootedGateway } from "../harness/gateways/booted.ts";
+import { type NatsClient, openNats } from "../harness/nats/client.ts";
 import { connectTo, openSender, send } from "../harness/rhea/links.ts";
 import { connect, connectionString, startNamespace } from "../harness/servicebus/namespace.ts";
 

@@ -12,7 +12,7 @@ import {
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { startNats } from "../harness/nats-server.ts";
+import { startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
 

@@ -9,9 +9,9 @@ import { message as amqp10 } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { exchangeName, get, newExchange, newQueue, openConfirmChannel, until } from "../harness/amqplib/session.ts";
-import { type NatsClient, openNats } from "../harness/nats-client.ts";
+import { target } from "../harness/gateways/target.ts";
+import { type NatsClient, openNats } from "../harness/nats/client.ts";
 import { connect10, openSender, send } from "../harness/rhea/session.ts";
-import { target } from "../harness/target.ts";
 
 let natsClient: NatsClient;
 let endings: (() => Promise<void>)[] = [];

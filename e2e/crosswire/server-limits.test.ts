@@ -1,7 +1,7 @@
 import { afterAll, expect, it } from "vitest";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
-import { bootGateway } from "../harness/booted.ts";
-import { startNats } from "../harness/nats-server.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
+import { startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 
 afterAll(releaseAll);

@@ -9,7 +9,7 @@ import { keepErrorListener } from "../../packages/jetstream/src/connection/late-
 import { checkAssertions, closeBooks, leftByClients } from "./books.ts";
 import { cpuSeconds } from "./cpu-time.ts";
 import { checkFakes } from "./fake.ts";
-import { takeLastError } from "./gateway.ts";
+import { takeLastError } from "./gateways/gateway.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
 import { beginTest } from "./platform.ts";

@@ -2,9 +2,9 @@
 import { spawn, spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { startProxy } from "./faults/proxy.ts";
+import { target } from "./gateways/target.ts";
 import { PATIENCE } from "./patience.ts";
-import { startProxy } from "./proxy.ts";
-import { target } from "./target.ts";
 
 const CLIENTS = new URL("../clients/", import.meta.url);
 

@@ -4,7 +4,7 @@
 import { connect, type Socket } from "node:net";
 import { PROTOCOL_HEADER } from "@amqp/codec";
 import { afterAll, afterEach, describe, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../harness/gateway.ts";
+import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { ownTime } from "../harness/own-time.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { AmqpSocket } from "../harness/socket.ts";

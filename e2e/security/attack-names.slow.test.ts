@@ -16,8 +16,8 @@ import {
   signing,
   token,
 } from "../../packages/protocols/test/auth/issuer.ts";
-import { type Gateway, startGateway } from "../harness/gateway.ts";
-import { type NatsServer, startNats } from "../harness/nats-server.ts";
+import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
+import { type NatsServer, startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { AmqpSocket, methodOf } from "../harness/socket.ts";
 

@@ -11,7 +11,7 @@ import {
   signing,
   token,
 } from "../../packages/protocols/test/auth/issuer.ts";
-import { type Gateway, startGateway } from "../harness/gateway.ts";
+import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { needs } from "../harness/platform.ts";
 import { AmqpSocket } from "../harness/socket.ts";

@@ -5,7 +5,7 @@ import { createConnection } from "node:net";
 import { join } from "node:path";
 import { encodeFrame } from "@amqp/codec10";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../harness/gateway.ts";
+import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { connect, entityFile } from "../harness/servicebus/namespace.ts";
 

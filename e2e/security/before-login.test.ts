@@ -14,8 +14,8 @@ import {
 } from "@amqp/codec10";
 import { beforeAll, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
-import type { BootedGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../harness/http.ts";
+import type { BootedGateway } from "../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
 import { tokenFor } from "../harness/servicebus/entity-file.ts";

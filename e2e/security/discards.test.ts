@@ -5,9 +5,9 @@ import { Script } from "node:vm";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../harness/http.ts";
-import { startNats } from "../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../harness/gateways/http.ts";
+import { startNats } from "../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 
 const FULL = { maxLength: 0, overflow: "reject-publish" };

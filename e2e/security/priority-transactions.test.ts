@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { openSite, type Site } from "../crosswire/routes/site.ts";
 import { drain } from "../harness/amqplib/drain.ts";
-import { DocumentedNats } from "../harness/documented-nats.ts";
+import { DocumentedNats } from "../harness/nats/documented-nats.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
 import { Transactor } from "../harness/transactor.ts";

@@ -1,7 +1,7 @@
 // A refusal names its object whole, and its routing key is shown only to users who may read it.
 import { type ConfirmChannel, connect } from "amqplib";
 import { expect, it } from "vitest";
-import { bootGateway } from "../harness/booted.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { httpOf, inImage } from "./logins/image.ts";
 
 const LONG_NAME = "x".repeat(160);

@@ -2,9 +2,9 @@
 // without the tag monitoring.
 import { connect } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { bootGateway } from "../harness/booted.ts";
 import { DIAGNOSTIC_ROUTES, MANAGEMENT_ROUTES } from "../harness/door-routes.ts";
-import { Http, managementUrl } from "../harness/http.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { releaseAll } from "../harness/owned.ts";
 
 const SECRETS = { "routing key": "hidden-key", "message id": "hidden-id", "client name": "hidden-client" };

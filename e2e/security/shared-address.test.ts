@@ -1,8 +1,8 @@
 // Clients behind one address, as behind a load balancer, while some of them fail to log in.
 import { expect, it } from "vitest";
 import { login } from "../harness/amqplib/logins.ts";
-import { bootGateway } from "../harness/booted.ts";
-import { Http, managementUrl } from "../harness/http.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { connectTo } from "../harness/rhea/links.ts";
 
 it("neither an outdated password nor guesses at another user lock a client out", async () => {

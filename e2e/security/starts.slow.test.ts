@@ -4,8 +4,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { etcRabbitMq } from "../harness/etc-rabbitmq.ts";
-import { failToStart, type Gateway, type GatewayOptions, startGateway } from "../harness/gateway.ts";
+import { etcRabbitMq } from "../harness/containers/etc-rabbitmq.ts";
+import { failToStart, type Gateway, type GatewayOptions, startGateway } from "../harness/gateways/gateway.ts";
 import { endTest, temporaryFolder } from "../harness/owned.ts";
 import { entityFile, tokenFor } from "../harness/servicebus/entity-file.ts";
 import * as probe from "./door-probes.ts";

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import amqplib from "amqplib";
 import { afterAll, afterEach, describe, expect, it } from "vitest";
 import { Authority, missingOpenssl } from "../harness/authority.ts";
-import { bootGateway, refusalToBoot } from "../harness/booted.ts";
-import { type NatsServer, startNats } from "../harness/nats-server.ts";
+import { bootGateway, refusalToBoot } from "../harness/gateways/booted.ts";
+import { type NatsServer, startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 
 afterAll(releaseAll);

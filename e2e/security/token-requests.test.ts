@@ -7,9 +7,9 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { Authority } from "../harness/authority.ts";
-import { bootGateway } from "../harness/booted.ts";
 import { TOKEN_ROUTE } from "../harness/door-routes.ts";
 import { freePorts } from "../harness/free-ports.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 
 const CODE = "grant_type=authorization_code&code=c&code_verifier=v&redirect_uri=r";

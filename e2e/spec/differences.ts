@@ -1,7 +1,7 @@
 // What our gateway does otherwise than RabbitMQ, on purpose: one row each, with the clause that asks for it.
 // Tests ask `differs("…")` to choose what to expect of the target; differences.test.ts fails for a row no test asks
 // about.
-import { hasProfile, isReference } from "../harness/reference.ts";
+import { hasProfile, isReference } from "../harness/gateways/reference.ts";
 
 interface Difference {
   /** What RabbitMQ 4 does. */

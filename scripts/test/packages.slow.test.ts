@@ -9,7 +9,7 @@ import { connect } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { SAMPLE, sample, takePackagingTurns } from "@amqp/harness/full-run.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { endProcess, own } from "@amqp/harness/owned.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { expect, onTestFinished, test } from "vitest";

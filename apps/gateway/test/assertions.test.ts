@@ -3,8 +3,8 @@
 
 import { drain } from "@amqp/harness/amqplib/drain.ts";
 import { closeBooks, leftByClients } from "@amqp/harness/books.ts";
-import { bootGateway } from "@amqp/harness/booted.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { bootGateway } from "@amqp/harness/gateways/booted.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { Count, takeFailedAssertions } from "@amqp/util";
 import { connect, type GetMessage } from "amqplib";
 import { afterEach, describe, expect, it, vi } from "vitest";

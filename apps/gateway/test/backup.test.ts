@@ -5,10 +5,10 @@
 import { join } from "node:path";
 import { SnapshotApi } from "@amqp/admin";
 import { backUp, checkTarget, type Job, restore, verifyArchive } from "@amqp/admin/commands";
-import { bootGateway } from "@amqp/harness/booted.ts";
-import { failToStart } from "@amqp/harness/gateway.ts";
-import { Http, managementUrl } from "@amqp/harness/http.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { bootGateway } from "@amqp/harness/gateways/booted.ts";
+import { failToStart } from "@amqp/harness/gateways/gateway.ts";
+import { Http, managementUrl } from "@amqp/harness/gateways/http.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "@amqp/harness/owned.ts";
 import { streamNames } from "@amqp/jetstream";
 import { jetstreamManager } from "@nats-io/jetstream";

@@ -1,7 +1,7 @@
 // Commands refuse a backup or restore that would miss its data, and keep exported secrets private.
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { needs } from "@amqp/harness/platform.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
@@ -10,7 +10,7 @@ import { expect, it } from "vitest";
 import { writeManifest } from "../../../packages/admin/src/backup/archive.ts";
 import { addBackup } from "../src/cli/backup.ts";
 import { writePrivateFile } from "../src/cli/private-file.ts";
-import { type Env, machine } from "./parsed.ts";
+import { type Env, machine } from "./config/parsed.ts";
 
 function run(args: readonly string[], env: Env): Promise<unknown> {
   const line = new Command().exitOverride();

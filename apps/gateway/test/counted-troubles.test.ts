@@ -2,10 +2,10 @@
 // e2e/operations/monitoring/remedies.slow.test.ts.
 
 import { channelOf, login, publish } from "@amqp/harness/amqplib/logins.ts";
-import { bootGateway } from "@amqp/harness/booted.ts";
 import { checkLogged } from "@amqp/harness/fake.ts";
-import { Http, managementUrl } from "@amqp/harness/http.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { bootGateway } from "@amqp/harness/gateways/booted.ts";
+import { Http, managementUrl } from "@amqp/harness/gateways/http.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { releaseAll } from "@amqp/harness/owned.ts";
 import { TaskStatus } from "@amqp/jetstream/util";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";

@@ -1,10 +1,10 @@
 /** A gateway in this process, whose state tests prepare and read through the management API. */
 
-import { type BootedGateway, bootGateway } from "@amqp/harness/booted.ts";
-import { Http, managementUrl } from "@amqp/harness/http.ts";
+import { type BootedGateway, bootGateway } from "@amqp/harness/gateways/booted.ts";
+import { Http, managementUrl } from "@amqp/harness/gateways/http.ts";
 import { type Channel, connect } from "amqplib";
 import { expect, onTestFinished } from "vitest";
-import type { Env } from "./parsed.ts";
+import type { Env } from "./config/parsed.ts";
 
 export const ALL_RIGHTS = { configure: ".*", write: ".*", read: ".*" } as const;
 const LOGIN = "admin:secret";

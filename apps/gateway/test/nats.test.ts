@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { findNatsServer } from "@amqp/embedded-nats/install";
 import { freePorts } from "@amqp/harness/free-ports.ts";
-import { NatsCluster } from "@amqp/harness/nats-cluster.ts";
+import { NatsCluster } from "@amqp/harness/nats/cluster.ts";
 import { BootError } from "@amqp/util";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { type Serving, serveNats } from "../../../packages/embedded-nats/src/server/process.ts";

@@ -4,7 +4,7 @@
  */
 import { createServer } from "node:net";
 import { describe, expect, it } from "vitest";
-import { config, error } from "./parsed.ts";
+import { config, error } from "./config/parsed.ts";
 import { Site } from "./site.ts";
 
 const site = new Site("ops");

@@ -5,7 +5,7 @@ import { connect as connectTcp } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { BARE_ENV } from "@amqp/harness/gateway.ts";
+import { BARE_ENV } from "@amqp/harness/gateways/gateway.ts";
 import { identityOf } from "../../../packages/embedded-nats/src/server/identity.ts";
 
 /** The program's path. */

@@ -2,7 +2,7 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join, sep } from "node:path";
 import { describe, expect, it } from "vitest";
-import { config, type Env, error } from "./parsed.ts";
+import { config, type Env, error } from "./config/parsed.ts";
 import { Site } from "./site.ts";
 
 const site = new Site("rabbitmq-terms");

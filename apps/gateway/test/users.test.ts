@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { showConfig } from "../src/cli/config.ts";
 import { gatherSettings } from "../src/config/sources/gather.ts";
-import { config, error } from "./parsed.ts";
+import { config, error } from "./config/parsed.ts";
 
 const LAN = ["--host", "0.0.0.0"];
 const KEYS = ["--servicebus", "--servicebus-keys", "keys.json"];

@@ -2,8 +2,8 @@
 import { AMQPClient, type AMQPError, type AMQPMessage, AMQPSession } from "@cloudamqp/amqp-client";
 import { afterEach, expect, it } from "vitest";
 import { exchangeName, queueName, until } from "../../harness/amqplib/session.ts";
-import { startProxy, type TcpProxy } from "../../harness/proxy.ts";
-import { target } from "../../harness/target.ts";
+import { startProxy, type TcpProxy } from "../../harness/faults/proxy.ts";
+import { target } from "../../harness/gateways/target.ts";
 
 const open: AMQPClient[] = [];
 let proxy: TcpProxy | undefined;

@@ -2,9 +2,9 @@
 import { Connection, type ConnectionOptions, ConsumerStatus, type ReturnedMessage } from "rabbitmq-client";
 import { afterEach, expect, it } from "vitest";
 import { exchangeName, pause, queueName, until } from "../../harness/amqplib/session.ts";
+import { startProxy, type TcpProxy } from "../../harness/faults/proxy.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { startProxy, type TcpProxy } from "../../harness/proxy.ts";
-import { target } from "../../harness/target.ts";
 
 const open: Connection[] = [];
 let proxy: TcpProxy | undefined;

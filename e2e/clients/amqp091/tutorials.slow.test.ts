@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
 import { exchangeName, queueName, until } from "../../harness/amqplib/session.ts";
-import { target } from "../../harness/target.ts";
+import { target } from "../../harness/gateways/target.ts";
 
 const running: Set<ChildProcess> = new Set();
 

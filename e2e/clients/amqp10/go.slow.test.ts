@@ -3,8 +3,8 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
 import { openChannel, queueName } from "../../harness/amqplib/session.ts";
+import { ownTarget, target } from "../../harness/gateways/target.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { ownTarget, target } from "../../harness/target.ts";
 import { buildGo, GO_BUILD_TIMEOUT_MS, missingGo } from "../go/go.ts";
 
 describe.skipIf(missingGo() !== undefined)("go-amqp", () => {

@@ -1,8 +1,8 @@
 // libqpid-proton, unchanged, in C, on queues of AMQP 0-9-1 clients: proton-c/client.c.
 import { expect, it } from "vitest";
 import { openChannel, openConfirmChannel, queueName, until } from "../../harness/amqplib/session.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { missing } from "../../harness/script.ts";
-import { target } from "../../harness/target.ts";
 import { HEADERS, runProton } from "./proton-c/client.ts";
 
 const reason = missing("libqpid-proton11-dev", HEADERS);

@@ -2,7 +2,7 @@
 import { AwaitableSender, Connection, type EventContext, ReceiverEvents } from "rhea-promise";
 import { expect, it } from "vitest";
 import { openChannel, queueName, until } from "../../harness/amqplib/session.ts";
-import { target } from "../../harness/target.ts";
+import { target } from "../../harness/gateways/target.ts";
 
 it("awaits what it sends, receives it, and learns why a link is refused", async () => {
   const [channel, queue, { host, port }] = [await openChannel(), queueName(), target()];

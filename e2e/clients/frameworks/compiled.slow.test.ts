@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../harness/script.ts";

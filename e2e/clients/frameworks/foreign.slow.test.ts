@@ -2,8 +2,8 @@
 // is what one of their users would write.
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { ownTarget } from "../../harness/gateways/target.ts";
 import { missing, runScript } from "../../harness/script.ts";
-import { ownTarget } from "../../harness/target.ts";
 
 ownTarget({ AMQP_NAMES: "escaped" });
 

@@ -10,9 +10,9 @@ import type { ConfirmChannel } from "amqplib";
 import rascal from "rascal";
 import { firstValueFrom } from "rxjs";
 import { expect, it } from "vitest";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import { ownTarget, target } from "../../harness/gateways/target.ts";
 import { until } from "../../harness/patience.ts";
-import { startProxy } from "../../harness/proxy.ts";
-import { ownTarget, target } from "../../harness/target.ts";
 
 ownTarget({ AMQP_NAMES: "escaped" });
 

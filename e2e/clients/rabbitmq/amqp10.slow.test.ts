@@ -3,9 +3,9 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
+import { ownTarget, target } from "../../harness/gateways/target.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../harness/script.ts";
-import { ownTarget, target } from "../../harness/target.ts";
 import { GO, GO_BUILD_TIMEOUT_MS, GO_ENV } from "../go/go.ts";
 
 const FOLDER = join(import.meta.dirname, "amqp10");

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { connect } from "amqplib";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { GRAVES, QUEUES, RETRY, STREAM } from "./program.ts";
 import type { Broker } from "./rights.ts";

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePorts } from "../../harness/free-ports.ts";
 import { isFullRun } from "../../harness/full-run.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { managementUrl } from "../../harness/http.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { compare, shrink } from "./comparison.ts";

@@ -3,9 +3,9 @@
 import type { ConfirmChannel, Options } from "amqplib";
 import { expect, it } from "vitest";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { open, http } = twoGateways(startGateway);
 const QUORUM = { "x-queue-type": "quorum" };

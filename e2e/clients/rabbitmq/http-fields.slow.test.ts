@@ -1,9 +1,9 @@
 // Typed HTTP clients refuse an answer that lacks a field. Each answer has the fields and types of a real RabbitMQ's.
 import { connect } from "amqplib";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
 import { freePorts } from "../../harness/free-ports.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missingRabbitMq, startRabbitMq } from "./rabbitmq.ts";
 

@@ -6,7 +6,7 @@ import type { ChannelModel } from "amqplib";
 import { expect } from "vitest";
 import { now, type Signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { channelOf, closing, login } from "../../harness/amqplib/logins.ts";
-import type { Http } from "../../harness/http.ts";
+import type { Http } from "../../harness/gateways/http.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender } from "../../harness/rhea/links.ts";
 

@@ -1,9 +1,9 @@
 // Python frameworks that need the RabbitMQ profile, unchanged. install.sh provides Celery.
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
+import { ownTarget } from "../../harness/gateways/target.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { missing, runScript } from "../../harness/script.ts";
-import { ownTarget } from "../../harness/target.ts";
 
 ownTarget({ AMQP_PROFILE: "rabbitmq" });
 

@@ -5,7 +5,7 @@
 import type { ConfirmChannel } from "amqplib";
 import type { EventContext } from "rhea";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 import { randomOf } from "../../harness/random.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 

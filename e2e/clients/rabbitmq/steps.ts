@@ -1,7 +1,7 @@
 // The steps of a random program, as data, and how a client performs each. A step's result is what two brokers must
 // agree on.
 import type { Channel, ChannelModel, ConfirmChannel, Message as Delivery, Options } from "amqplib";
-import type { Http } from "../../harness/http.ts";
+import type { Http } from "../../harness/gateways/http.ts";
 import { until } from "../../harness/patience.ts";
 
 export interface Message {

@@ -4,8 +4,8 @@ import { execFile } from "node:child_process";
 import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import type { Podman } from "../../harness/containers/podman.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import type { Podman } from "../../harness/podman.ts";
 import { missing } from "../../harness/script.ts";
 import { GO, GO_ENV } from "../go/go.ts";
 

@@ -3,8 +3,8 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, it } from "vitest";
-import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { IDENTITY_ROUTE } from "../../harness/door-routes.ts";
+import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 

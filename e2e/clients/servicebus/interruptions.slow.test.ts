@@ -10,9 +10,9 @@ import {
   type ServiceBusReceiver,
 } from "@azure/service-bus";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
 import { own } from "../../harness/owned.ts";
-import { startProxy } from "../../harness/proxy.ts";
 import { missing } from "../../harness/script.ts";
 import { fillReserve, LIMIT_BYTES } from "../../harness/servicebus/full-storage.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";

@@ -1,7 +1,7 @@
 // Microsoft's two Service Bus SDKs for Java, unchanged: their checks are in java/.
 import { beforeAll, describe, expect, it } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { type JavaProgram, missingJava, startJava, trusting } from "./java/java.ts";
 

@@ -3,9 +3,9 @@
 import { afterAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { type Copy, checkConservation, type Disturbance } from "../../harness/laws/conservation.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { ownStop, releaseAll } from "../../harness/owned.ts";
 import { openSite } from "./site.ts";
 

@@ -2,9 +2,9 @@
 import type { JsMsg } from "@nats-io/jetstream";
 import { expect } from "vitest";
 import { channelOf, type Login, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { type NatsClient, openNats } from "../../harness/nats/client.ts";
 import { ownStop } from "../../harness/owned.ts";
 
 export const PROFILES = ["hip", "rabbitmq"] as const;

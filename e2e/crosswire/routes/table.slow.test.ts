@@ -1,7 +1,7 @@
 // The table of routes on three NATS servers, where messages are stored in batches.
 import { afterAll, describe } from "vitest";
 import { sample } from "../../harness/full-run.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { ownStop, releaseAll } from "../../harness/owned.ts";
 import { openSite, PROFILES } from "./site.ts";
 import { testTable } from "./table.ts";

@@ -5,9 +5,9 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { openChannel } from "../../harness/amqplib/session.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../harness/script.ts";
-import { target } from "../../harness/target.ts";
 
 const PYTHON = "/usr/bin/python3";
 const reason = missing("qpid-proton", [PYTHON, "-c", "import proton"]);

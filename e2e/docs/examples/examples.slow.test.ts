@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { endProcess, own, releaseAll } from "../../harness/owned.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 

@@ -8,8 +8,8 @@ import { promisify } from "node:util";
 import { connect } from "amqplib";
 import { build } from "esbuild";
 import { afterAll, expect, it, onTestFinished } from "vitest";
+import { target } from "../../harness/gateways/target.ts";
 import { endProcess, own } from "../../harness/owned.ts";
-import { target } from "../../harness/target.ts";
 import { launchBrowser, withoutBrowser } from "../../operations/management/browser.ts";
 import { root } from "../readme/documents.ts";
 

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { numbered, openSite, type Site, take } from "../../crosswire/routes/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { sample } from "../../harness/full-run.ts";
-import { BIN } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { BIN } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { endProcess, own, ownStop, releaseAll } from "../../harness/owned.ts";
 import { blocks } from "../readme/documents.ts";
 

@@ -10,7 +10,7 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { connect } from "amqplib";
 import { afterEach, expect, test, vi } from "vitest";
 import { accepts } from "../../../apps/gateway/test/program.ts";
-import { BIN } from "../../harness/gateway.ts";
+import { BIN } from "../../harness/gateways/gateway.ts";
 import { own, temporaryFolder } from "../../harness/owned.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 

@@ -6,14 +6,14 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { BIN, type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { type Block, blocks, root } from "./documents.ts";
 
 /**
  * Run by tests of their own (e2e/docs/examples, e2e/operations/monitoring/runbook.slow.test.ts,
- * e2e/operations/management, e2e/operations/cli, e2e/security/users.slow.test.ts), or in need of Docker or Azure.
+ * e2e/operations/management, e2e/operations/cli, e2e/security/logins/users.slow.test.ts), or in need of Docker or Azure.
  */
 const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
 import { parseDocument } from "yaml";
-import { BIN } from "../../harness/gateway.ts";
+import { BIN } from "../../harness/gateways/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { blocks } from "./documents.ts";
 

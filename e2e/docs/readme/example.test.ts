@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { startTestBroker } from "@amqp/gateway";
 import { expect, onTestFinished, test } from "vitest";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { blocks } from "./documents.ts";
 

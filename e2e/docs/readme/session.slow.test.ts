@@ -2,7 +2,7 @@
 import { execFile, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import { BIN } from "../../harness/gateway.ts";
+import { BIN } from "../../harness/gateways/gateway.ts";
 import { endProcess, own, releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { blocks, root } from "./documents.ts";

@@ -4,11 +4,11 @@ import { LEADER_KEY, Lease, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { connect as connectTo } from "amqplib";
 import { afterEach, describe, expect, it } from "vitest";
-import { failToStart, startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { failToStart, startGateway } from "../../harness/gateways/gateway.ts";
+import { isReference } from "../../harness/gateways/reference.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { isReference } from "../../harness/reference.ts";
 
 afterEach(releaseAll);
 

@@ -2,11 +2,11 @@
 // It starts gateways of its own; a reference broker has no part in it.
 import { type ChannelModel, type ConfirmChannel, connect as connectTo } from "amqplib";
 import { afterEach, describe, expect, it } from "vitest";
-import { type Gateway, type GatewayOptions, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, type GatewayOptions, startGateway } from "../../harness/gateways/gateway.ts";
+import { isReference } from "../../harness/gateways/reference.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { isReference } from "../../harness/reference.ts";
 
 const gateways: Gateway[] = [];
 

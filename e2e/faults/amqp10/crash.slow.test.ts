@@ -3,8 +3,8 @@
 import type { Connection } from "rhea";
 import { afterAll, expect, it } from "vitest";
 import { login } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, textOf } from "../../harness/rhea/links.ts";

@@ -2,8 +2,8 @@
 import type { DeliveryState } from "@amqp/codec10";
 import { expect, it, onTestFinished } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { type BootOptions, bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootOptions, bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 const CHUNK_MESSAGES = 100;

@@ -7,14 +7,14 @@ import rhea from "rhea";
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
 import { isFullRun, sample } from "../../harness/full-run.ts";
-import type { Gateway } from "../../harness/gateway.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import type { Gateway } from "../../harness/gateways/gateway.ts";
+import { retainedBytes, startProbed } from "../../harness/gateways/probed.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { retainedBytes, startProbed } from "../../harness/probed.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile, receiveOne } from "../../harness/servicebus/namespace.ts";
-import { openChannel } from "../../harness/stage.ts";
 import {
   amqp10,
   amqp091,

@@ -2,8 +2,8 @@
 import type { Socket } from "node:net";
 import { connect } from "amqplib";
 import rhea, { type Connection, type Message } from "rhea";
-import type { Gateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import type { Gateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";

@@ -2,7 +2,7 @@
 import { cachedBytes, MAX_CACHE_BYTES, openCounts } from "@amqp/util";
 import { connect } from "amqplib";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 
 const CHANNELS = 12;
 const KEYS = 4_000;

@@ -6,12 +6,12 @@ import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 import { consume } from "../../harness/amqplib/consumer.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
-import { managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { BIN, type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
+import { retainedBytes, startProbed } from "../../harness/gateways/probed.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { retainedBytes, startProbed } from "../../harness/probed.ts";
 
 const GUEST = { user: "guest", password: "guest" };
 const MIB = 1024 * 1024;

@@ -10,9 +10,9 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 let cluster: NatsCluster;

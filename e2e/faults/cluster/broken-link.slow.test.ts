@@ -1,13 +1,13 @@
 // The link between the NATS servers n1 and n3 breaks, while n2 still reaches both.
 import { expect, it, onTestFinished } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
 import { sample } from "../../harness/full-run.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats-cluster.ts";
-import { opsPort, scrape } from "../../harness/ops.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { opsPort, scrape } from "../../harness/gateways/ops.ts";
+import { type NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats/cluster.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { startProxy } from "../../harness/proxy.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { Pulse } from "../environments/pulse.ts";
 import { PROTOCOLS } from "../environments/scenario.ts";

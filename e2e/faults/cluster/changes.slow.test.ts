@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ConfirmChannel } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 const CLIENTS = 16;

@@ -3,8 +3,8 @@ import type { ConfirmChannel, GetMessage } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 

@@ -1,8 +1,8 @@
 import amqplib from "amqplib";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, now, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { Load } from "./load.ts";

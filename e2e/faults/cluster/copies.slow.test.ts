@@ -1,8 +1,8 @@
 // What three nats-servers keep of the stream after full queues were deleted: the same, and in the end nothing.
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 const STREAM = "AMQP";

@@ -1,8 +1,8 @@
 // What declare-ok says of a queue's messages on three nats-servers, right after they were confirmed.
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 let cluster: NatsCluster;

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { checkNats } from "../../../apps/gateway/src/nats/check.ts";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import type { ClusterServer } from "../../harness/nats-cluster.ts";
+import type { ClusterServer } from "../../harness/nats/cluster.ts";
 import { until } from "../../harness/patience.ts";
 import { openGateway, startCluster } from "./site.ts";
 

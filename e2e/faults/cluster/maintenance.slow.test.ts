@@ -1,6 +1,6 @@
 // Each of three NATS servers stops in turn, under clients of two gateways.
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { SteadyClients, startGateways } from "./steady-clients.ts";

@@ -3,7 +3,7 @@ import type { ConfirmChannel, GetMessage } from "amqplib";
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import type { ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
+import type { ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { openGateway, serverOf, spreadQueues, startCluster } from "./site.ts";
 

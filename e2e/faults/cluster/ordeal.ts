@@ -1,7 +1,7 @@
 // What clients go through when a server of the cluster is killed, and what must hold for them meanwhile and afterwards.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import type { Group, NatsCluster } from "../../harness/nats-cluster.ts";
+import type { Group, NatsCluster } from "../../harness/nats/cluster.ts";
 import { until } from "../../harness/patience.ts";
 import type { Load } from "./load.ts";
 

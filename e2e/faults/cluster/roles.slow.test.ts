@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { sample } from "../../harness/full-run.ts";
-import type { ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
+import type { ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { moveReader, openGateway, spreadQueues, startCluster } from "./site.ts";

@@ -3,10 +3,10 @@ import { cpSync, rmSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
+import { damageStore, snapshotStore } from "../../harness/faults/storage-faults.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { damageStore, snapshotStore } from "../../harness/storage-faults.ts";
 
 const open = async (port: number) => await channelOf(await login(port, { user: "guest", password: "guest" }));
 

@@ -4,8 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";
 import { afterEach, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 

@@ -2,8 +2,8 @@
 // dies.
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 

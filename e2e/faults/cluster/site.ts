@@ -2,8 +2,8 @@
 import type { ConfirmChannel } from "amqplib";
 import { onTestFinished } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { type ClusterOptions, type ClusterServer, NatsCluster } from "../../harness/nats-cluster.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { type ClusterOptions, type ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 

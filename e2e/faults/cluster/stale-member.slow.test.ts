@@ -4,9 +4,9 @@ import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats-cluster.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats/cluster.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import { channelOn, server } from "../environments/site.ts";
 

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusClient } from "@azure/service-bus";
 import amqplib, { type Options } from "amqplib";
 import rhea from "rhea";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { until } from "../../harness/patience.ts";
 import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
 

@@ -4,9 +4,9 @@ import { globSync, mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { whyNoDisk } from "../../harness/faults/power-cut.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { whyNoDisk } from "../../harness/power-cut.ts";
 
 const IMAGE_BYTES = 256 * 1024 ** 2;
 const canMount = process.getuid?.() === 0 && spawnSync("mount.exfat-fuse", ["-V"]).error === undefined;

@@ -4,7 +4,7 @@ import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 vi.setConfig({ testTimeout: 180_000 });

@@ -3,7 +3,7 @@
 // A power cut is another matter: the store's writes reach the kernel, not the disk.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { consumeAll, declare, embeddedPid, getOne, isAlive, numbered, openPublisher, publishAll } from "./load.ts";

@@ -1,9 +1,9 @@
 // Somebody deletes the stream under a running gateway: its clients are told within seconds, the log names what
 // happened, and the next start serves the same queues, empty.
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { declare, getOne, openPublisher, publishAll } from "./load.ts";
 

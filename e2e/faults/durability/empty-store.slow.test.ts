@@ -3,10 +3,10 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { app, DocumentedNats } from "../../harness/documented-nats.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { app, DocumentedNats } from "../../harness/nats/documented-nats.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { definitionsFile, httpOf } from "../../security/logins/image.ts";
 

@@ -1,11 +1,11 @@
 // After a crash, nats-server restores a deleted value of the bucket if its block is old and its marker has expired.
 import { headers } from "@nats-io/nats-core";
 import { afterAll, expect, it } from "vitest";
-import { outliveMarkers, rollBlock } from "../../harness/aged-bucket.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { outliveMarkers, rollBlock } from "../../harness/nats/aged-bucket.ts";
+import { type NatsClient, openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterAll(releaseAll);

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, it } from "vitest";
-import { BIN, failToStart, startGateway } from "../../harness/gateway.ts";
+import { BIN, failToStart, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 
 const UNSHARE = ["--pid", "--fork", "--mount-proc", "--kill-child"];

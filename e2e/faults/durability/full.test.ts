@@ -1,8 +1,8 @@
 // A full stream refuses, and never drops: publishes are nacked, publishers are told (connection.blocked), acks are
 // still read, so that consumers make room, and then it goes on.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import type { AmqpSocket } from "../../harness/socket.ts";
 import { declare, getOne, openPublisher } from "./load.ts";

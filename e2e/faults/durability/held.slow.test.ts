@@ -2,8 +2,8 @@
 // where the stream has a size limit, so that publishers would wait for ever.
 import amqp, { type ConsumeMessage } from "amqplib";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type NatsClient, openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 vi.setConfig({ testTimeout: 180_000 });

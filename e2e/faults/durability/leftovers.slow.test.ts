@@ -1,8 +1,8 @@
 // Nothing is kept that no queue wants, however large the backlog was: JetStream itself forgets messages for ever when a
 // consumer with more than 100,000 sequences behind it goes or is narrowed. 200,000 each way.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { untilStreamEmpty } from "../../harness/nats-client.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { untilStreamEmpty } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import type { AmqpSocket } from "../../harness/socket.ts";
 import { openPublisher } from "./load.ts";

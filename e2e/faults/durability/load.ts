@@ -1,7 +1,7 @@
 // Publishing and reading by the thousand over a raw socket: what the durability tests put in and look for again.
 import { readFileSync } from "node:fs";
 import type { PropertiesInput } from "@amqp/codec";
-import type { Gateway } from "../../harness/gateway.ts";
+import type { Gateway } from "../../harness/gateways/gateway.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { AmqpSocket } from "../../harness/socket.ts";

@@ -6,10 +6,10 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import amqplib from "amqplib";
 import { afterEach, expect, it, type TestContext } from "vitest";
-import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { mountDisk, whyNoDisk } from "../../harness/faults/power-cut.ts";
+import { BIN, type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { numbered } from "./load.ts";
 

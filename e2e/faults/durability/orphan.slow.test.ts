@@ -1,8 +1,8 @@
 // A consumer that NATS makes after its queue is gone, as where a request was kept while the servers had no leader.
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterAll(releaseAll);

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 import { afterAll, describe, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
 import { addressOf, declare, openPublisher } from "./load.ts";

@@ -7,12 +7,12 @@ import { ServiceBusClient } from "@azure/service-bus";
 import amqplib from "amqplib";
 import rhea from "rhea";
 import { afterEach, expect, it } from "vitest";
+import { mountDisk, whyNoDisk } from "../../harness/faults/power-cut.ts";
 import { isFullRun } from "../../harness/full-run.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
 
 const CUTS = Number(process.env.AMQP_POWER_CUTS ?? (isFullRun ? 3 : 2));

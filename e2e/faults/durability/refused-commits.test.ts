@@ -1,6 +1,6 @@
 // A transaction whose message is not stored fails, and its acknowledgement does not apply.
 import { beforeAll, describe, expect, it } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { burst, channelOn } from "../environments/site.ts";

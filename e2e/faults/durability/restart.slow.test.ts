@@ -3,7 +3,7 @@
 
 import { afterAll, describe, expect, it } from "vitest";
 import { isFullRun } from "../../harness/full-run.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
 import {

@@ -5,10 +5,10 @@ import { pipeline } from "node:stream/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import type { Gateway } from "../../harness/gateway.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import type { Gateway } from "../../harness/gateways/gateway.ts";
+import { type NatsClient, openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
 
 const GUEST = { user: "guest", password: "guest" };

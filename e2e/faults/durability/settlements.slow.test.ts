@@ -6,11 +6,11 @@ import type { ConfirmChannel, ConsumeMessage } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, closing, login } from "../../harness/amqplib/logins.ts";
-import { type BootOptions, bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import { type BootOptions, bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
-import { startProxy } from "../../harness/proxy.ts";
 import { start } from "../../operations/cli/run.ts";
 
 afterAll(releaseAll);

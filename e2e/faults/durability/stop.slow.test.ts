@@ -1,7 +1,7 @@
 // The stop of an embedded server with so many queues that it takes over 20 seconds, nearly all of them idle.
 import { afterAll, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterAll(releaseAll);

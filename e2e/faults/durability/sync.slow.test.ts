@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 
 const TEXTS = Array.from({ length: 200 }, (_, i) => `${i}`);

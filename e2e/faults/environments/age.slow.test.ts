@@ -3,14 +3,14 @@ import { globSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { signal } from "../../harness/gateways/probed.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { signal } from "../../harness/probed.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
-import { openChannel } from "../../harness/stage.ts";
 
 const REPOSITORY = fileURLToPath(new URL("../../../", import.meta.url));
 const ROUNDS = 200;

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
+import { Podman, whyNoPodman } from "../../harness/containers/podman.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
 import { freePort } from "../../harness/free-ports.ts";
-import { BIN } from "../../harness/gateway.ts";
+import { BIN } from "../../harness/gateways/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { Podman, whyNoPodman } from "../../harness/podman.ts";
-import { openChannel } from "../../harness/stage.ts";
 
 const QUEUES = Array.from({ length: 100 }, (_, index) => `q${index}`);
 const MESSAGES = 90;

@@ -7,8 +7,9 @@ import rhea from "rhea";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { BIN, startGateway } from "../../harness/gateway.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { BIN, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
@@ -19,7 +20,6 @@ import {
   receiveOne,
   startNamespace,
 } from "../../harness/servicebus/namespace.ts";
-import { openChannel } from "../../harness/stage.ts";
 
 const HALF_HOUR_MS = 1_800_000;
 

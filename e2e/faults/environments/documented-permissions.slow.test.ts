@@ -2,9 +2,9 @@
 // docs/operators/deployment.md.
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { app, consumer, DocumentedNats, publisher } from "../../harness/nats/documented-nats.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";

@@ -4,7 +4,7 @@ import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { account, burst, channelOn, consume, gateway, logOf, MIB, server } from "./site.ts";

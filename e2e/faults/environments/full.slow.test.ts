@@ -12,12 +12,12 @@ import {
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, type TestContext } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import type { BootedGateway } from "../../harness/booted.ts";
+import { mountDisk, whyNoDisk } from "../../harness/faults/power-cut.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { sample } from "../../harness/full-run.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { mountDisk, whyNoDisk } from "../../harness/power-cut.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";

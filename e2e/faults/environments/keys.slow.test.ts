@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { connect } from "amqplib";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 
 it("status names the exchange, and publishers are blocked until the keys are consumed", async () => {
   const env = { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop", AMQP_QUEUE_TROUBLE_AFTER: "4" };

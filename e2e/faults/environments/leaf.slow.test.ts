@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
 import { freePort } from "../../harness/free-ports.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";

@@ -2,9 +2,9 @@
 
 import { expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { refusalToBoot } from "../../harness/booted.ts";
-import { app, DocumentedNats } from "../../harness/documented-nats.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { refusalToBoot } from "../../harness/gateways/booted.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { app, DocumentedNats } from "../../harness/nats/documented-nats.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";

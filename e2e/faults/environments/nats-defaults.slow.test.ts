@@ -2,7 +2,7 @@
 // configuration.
 import type { ConfirmChannel } from "amqplib";
 import { expect, it } from "vitest";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { burst, channelOn, consume, gateway, MIB, server } from "./site.ts";

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { connect } from "amqplib";
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { endProcess, own, releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";

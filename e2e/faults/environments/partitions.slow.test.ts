@@ -3,11 +3,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, it, onTestFinished } from "vitest";
+import { PARTITIONS } from "../../harness/faults/network.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { sample } from "../../harness/full-run.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { PARTITIONS } from "../../harness/network.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";

@@ -2,8 +2,8 @@
 import type { ConfirmChannel, ConsumeMessage } from "amqplib";
 import { onTestFinished } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/booted.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/gateways/booted.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 

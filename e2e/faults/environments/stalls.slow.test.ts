@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
+import { signal, startProbed } from "../../harness/gateways/probed.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
-import { signal, startProbed } from "../../harness/probed.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
 

@@ -3,7 +3,7 @@
 import type { Channel, ChannelModel, ConsumeMessage } from "amqplib";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
-import { failToStart } from "../../harness/gateway.ts";
+import { failToStart } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { codeOf, Fleet, publish, Taker, timeUntilGranted } from "./fleet.ts";
 

@@ -8,8 +8,8 @@ import {
   type ConsumeMessage,
   connect as connectTo,
 } from "amqplib";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { until } from "../../harness/patience.ts";
 

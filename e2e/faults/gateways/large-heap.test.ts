@@ -2,7 +2,7 @@
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { BIN, startGateway } from "../../harness/gateway.ts";
+import { BIN, startGateway } from "../../harness/gateways/gateway.ts";
 
 /** 512 MiB, in arrays that are cheap to fill and to collect. */
 const BALLAST = "data:text/javascript,globalThis.ballast=Array.from({length:64},()=>new Array(2**20).fill(0))";

@@ -2,8 +2,8 @@
 // doing.
 import { connect } from "amqplib";
 import { afterEach, expect, it } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 

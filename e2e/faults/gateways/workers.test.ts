@@ -2,7 +2,7 @@
 import { type ChannelModel, connect as connectTo } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { publish, Taker } from "./fleet.ts";
 

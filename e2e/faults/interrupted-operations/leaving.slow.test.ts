@@ -2,11 +2,11 @@
 // connections are lost.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import type { Gateway } from "../../harness/gateway.ts";
-import { managementUrl } from "../../harness/http.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import type { Gateway } from "../../harness/gateways/gateway.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { startProxy } from "../../harness/proxy.ts";
 import { Site } from "./site.ts";
 import { Clients, OPERATIONS } from "./table.ts";
 

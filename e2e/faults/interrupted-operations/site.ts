@@ -1,11 +1,11 @@
 // Two gateways behind taps, and the faults that hit one request of an operation.
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap, type Passing } from "../../harness/nats-tap.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap, type Passing } from "../../harness/nats/tap.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 
 export const FAULTS = ["unanswered", "late", "dies"] as const;

@@ -3,7 +3,7 @@ import { encodeMessage } from "@amqp/codec10";
 import { headers } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { until } from "../../harness/patience.ts";
 import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, connectionString, entityFile, receiveOne } from "../../harness/servicebus/namespace.ts";

@@ -2,10 +2,10 @@
 // itself.
 import type { StoredMsg } from "@nats-io/jetstream";
 import { it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { startBehindLeaf } from "../../harness/leaf.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { type NatsClient, openNats } from "../../harness/nats/client.ts";
+import { startBehindLeaf } from "../../harness/nats/leaf.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 import { BACKLOGS, type Backlog, END, openClients } from "./backlogs.ts";

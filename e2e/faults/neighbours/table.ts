@@ -1,7 +1,7 @@
 // What NATS users ordinarily do beside a stream. Each row is done to every stream of the gateway.
 import type { StoredMsg } from "@nats-io/jetstream";
 import { headers } from "@nats-io/transport-node";
-import type { NatsClient } from "../../harness/nats-client.ts";
+import type { NatsClient } from "../../harness/nats/client.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 
 /** The body of the neighbour's own messages. */

@@ -6,9 +6,9 @@ import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { pause } from "../../harness/amqplib/session.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { signal, startProbed } from "../../harness/gateways/probed.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
-import { signal, startProbed } from "../../harness/probed.ts";
 import { burst, channelOn, consume, gateway, logOf, MIB, server } from "../environments/site.ts";
 
 const TYPES = ["classic", "quorum"];

@@ -5,9 +5,9 @@ import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
 import { declareDelayed, publishDelayed, retryAt, transactor } from "../../harness/delays.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 

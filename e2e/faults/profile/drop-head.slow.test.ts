@@ -1,7 +1,7 @@
 // Length limits with drop-head, while requests to NATS are held back.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import * as site from "../environments/site.ts";
 

@@ -2,7 +2,7 @@
 import type { ConfirmChannel } from "amqplib";
 import { expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { until } from "../../harness/patience.ts";
 import { openGateway, startCluster } from "../cluster/site.ts";
 import { burst, channelOn, GUEST, gateway, logOf, server } from "../environments/site.ts";

@@ -2,8 +2,8 @@
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 
 afterEach(releaseAll);

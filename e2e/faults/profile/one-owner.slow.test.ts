@@ -4,11 +4,11 @@ import type { ConfirmChannel, Message } from "amqplib";
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { gateway, open, http } = twoGateways(startGateway);
 

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
 import { channelOf, closing, login } from "../../harness/amqplib/logins.ts";
 import { byPriority, consume, drained, mixed, publish, texts } from "../../harness/amqplib/priorities.ts";
-import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
+import { app, consumer, DocumentedNats, publisher } from "../../harness/nats/documented-nats.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 const QUORUM = { arguments: { "x-queue-type": "quorum" } };

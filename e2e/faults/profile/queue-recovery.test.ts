@@ -3,9 +3,9 @@
 import type { ConsumeMessage, GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { burst, channelOn, gateway, server } from "../environments/site.ts";

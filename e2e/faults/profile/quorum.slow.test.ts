@@ -2,8 +2,8 @@ import type { GetMessage } from "amqplib";
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 
 const { gateway, open, http } = twoGateways(startGateway);
 const LIMITED = { arguments: { "x-queue-type": "quorum", "x-delivery-limit": 2 } };

@@ -3,7 +3,7 @@
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import { account, burst, channelOn, gateway, server } from "../environments/site.ts";
 

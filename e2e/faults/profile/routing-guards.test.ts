@@ -3,11 +3,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { app, DocumentedNats } from "../../harness/documented-nats.ts";
-import { failToStart } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { failToStart } from "../../harness/gateways/gateway.ts";
+import { app, DocumentedNats } from "../../harness/nats/documented-nats.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 

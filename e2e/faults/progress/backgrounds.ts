@@ -3,7 +3,7 @@
 import type { Channel, ConsumeMessage } from "amqplib";
 import { expect } from "vitest";
 import { declareDelayed, transactor } from "../../harness/delays.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { fill, type Site } from "./site.ts";
 
 export const QUEUES = ["jobs0", "jobs1", "jobs2", "jobs3", "jobs4"] as const;

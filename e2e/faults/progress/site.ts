@@ -1,9 +1,9 @@
 // The gateways on which a background and the operations beside it run.
 import amqp, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { onTestFinished } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { LARGE_PAYLOADS, startNats } from "../../harness/nats-server.ts";
-import { startSlowLink } from "../../harness/slow-link.ts";
+import { startSlowLink } from "../../harness/faults/slow-link.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { LARGE_PAYLOADS, startNats } from "../../harness/nats/server.ts";
 
 export interface Settings {
   readonly profile: "hip" | "rabbitmq";

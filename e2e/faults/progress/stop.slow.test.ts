@@ -1,7 +1,7 @@
 // An orderly stop in the middle of many dead letters.
 import amqp from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { openSite } from "./site.ts";
 
 const JOBS = 20_000;

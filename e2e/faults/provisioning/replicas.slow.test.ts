@@ -2,9 +2,9 @@
 // they can.
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { startCluster } from "../cluster/site.ts";
 import { orders } from "./site.ts";

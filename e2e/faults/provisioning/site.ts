@@ -5,9 +5,9 @@ import type { StreamConfig } from "@nats-io/jetstream";
 import type { ConfirmChannel } from "amqplib";
 import { expect, onTestFinished } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
-import { type NatsClient, openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
+import { type NatsClient, openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
 
 type Env = Readonly<Record<string, string>>;
 

@@ -1,8 +1,8 @@
 // A backlog that was published while its queue's bindings kept changing.
 import { expect, it, onTestFinished } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { openChannel } from "../../harness/stage.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { openNats } from "../../harness/nats/client.ts";
 
 it.for(["%2F", "shop"])("is counted exactly, without a temporary consumer for each change: %s", async (vhost) => {
   const gateway = await bootGateway({ env: { AMQP_VHOSTS: "shop" } });

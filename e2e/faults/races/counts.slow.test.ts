@@ -1,12 +1,12 @@
 // The message count of a queue whose consumer has no leader is unknown: no interface reports it as 0.
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
-import { ask, opsPort } from "../../harness/ops.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { ask, opsPort } from "../../harness/gateways/ops.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { openChannel } from "../../harness/stage.ts";
 import { start } from "../../operations/cli/run.ts";
 
 let cluster: NatsCluster | undefined;

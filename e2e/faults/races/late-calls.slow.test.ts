@@ -5,11 +5,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { openChannel } from "../../harness/stage.ts";
 
 /** Every object of a case has the case's `name`, and so has a queue that exists from the start unless `isBare`. */
 type Step = (channel: ConfirmChannel, name: string) => Promise<unknown>;

@@ -6,14 +6,14 @@ import type { ConfirmChannel } from "amqplib";
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { closing, login } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { openChannel, startStage } from "../../harness/faults/stage.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectionString } from "../../harness/servicebus/namespace.ts";
-import { openChannel, startStage } from "../../harness/stage.ts";
 
 afterEach(releaseAll);
 

@@ -5,7 +5,7 @@ import { headers } from "@nats-io/nats-core";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { connect as connectAmqp } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";

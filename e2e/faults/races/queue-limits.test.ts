@@ -2,9 +2,9 @@
 import { openBroker } from "@amqp/broker";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
-import { openChannel } from "../../harness/stage.ts";
 
 const ignore = () => undefined;
 const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };

@@ -5,8 +5,8 @@ import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel, GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { channelOn, gateway, server } from "../environments/site.ts";
 import { STOPPED_CLOCK_PROGRAM, stopQueueClock } from "./queue-clock.ts";
 

@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { openChannel, startStage } from "../../harness/faults/stage.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
-import { openChannel, startStage } from "../../harness/stage.ts";
 
 /** A correct unbind or deletion waits for the held message; a faulty one gets this long to overtake it. */
 const OVERTAKE_MS = 400;

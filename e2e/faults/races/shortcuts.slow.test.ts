@@ -6,8 +6,8 @@ import type { GetMessage } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import { burst, channelOn, gateway, server } from "../environments/site.ts";
 

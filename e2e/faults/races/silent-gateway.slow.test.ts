@@ -3,9 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterEach(releaseAll);

@@ -2,11 +2,11 @@
 // test.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { failToStart, startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { openChannel } from "../../harness/faults/stage.ts";
+import { failToStart, startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { openChannel } from "../../harness/stage.ts";
 
 let cluster: NatsCluster;
 let tap: NatsTap;

@@ -4,10 +4,10 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { headers } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { openChannel, startStage } from "../../harness/faults/stage.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { until } from "../../harness/patience.ts";
 import type { Peer } from "../../harness/peer.ts";
-import { openChannel, startStage } from "../../harness/stage.ts";
 
 const IMPATIENT = { AMQP_NATS_TIMEOUT: "3" };
 

@@ -1,9 +1,9 @@
 // A transaction in which any operation failed is rolled back at its commit.
 import { encodeMessage, type Input, type MessageInput } from "@amqp/codec10";
 import { expect, it } from "vitest";
+import { type Stage, startStage } from "../../harness/faults/stage.ts";
 import { until } from "../../harness/patience.ts";
 import type { Peer } from "../../harness/peer.ts";
-import { type Stage, startStage } from "../../harness/stage.ts";
 
 interface Work {
   readonly stage: Stage;

@@ -3,9 +3,9 @@ import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fields } from "@amqp/codec10";
 import { describe, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { openChannel, startStage } from "../../harness/faults/stage.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { until } from "../../harness/patience.ts";
-import { openChannel, startStage } from "../../harness/stage.ts";
 
 const DELETIONS = /STREAM\.(MSG\.DELETE|PURGE)/;
 

@@ -6,15 +6,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { openChannel, startStage } from "../../harness/faults/stage.ts";
 import { sample } from "../../harness/full-run.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectionString } from "../../harness/servicebus/namespace.ts";
-import { openChannel, startStage } from "../../harness/stage.ts";
 
 /** Longer than all attempts to create one consumer. */
 const OUTAGE_MS = 11_000;

@@ -1,9 +1,9 @@
 // A gateway that has missed changes of entities does not route by its old records.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage } from "@amqp/codec10";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { type BusGateway, openBusGateway, startBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, receiveOne } from "../../harness/servicebus/namespace.ts";

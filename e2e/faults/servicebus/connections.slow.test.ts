@@ -1,6 +1,6 @@
 // A thousand clients at once, each with a connection of its own: all are served.
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { entityFile, putToken } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";

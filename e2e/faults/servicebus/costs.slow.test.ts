@@ -1,8 +1,8 @@
 // The requests to NATS for work beside many entities or many deferred messages.
 import { expect, it, onTestFinished } from "vitest";
-import { openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { putToken, tokenFor } from "../../harness/servicebus/entity-file.ts";

@@ -1,7 +1,7 @@
 // The locks and delivery counts of messages whose gateway was killed.
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, connectionString, entityFile, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";

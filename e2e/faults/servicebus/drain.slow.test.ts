@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import rhea, { type Connection, type Delivery } from "rhea";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { isFullRun } from "../../harness/full-run.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, type QueueEntry, startNamespace } from "../../harness/servicebus/namespace.ts";

@@ -1,7 +1,7 @@
 // Messages expire although nobody receives, on two gateways that both look for them.
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { expect, it } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
 import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect } from "../../harness/servicebus/namespace.ts";

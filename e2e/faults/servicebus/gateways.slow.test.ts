@@ -2,8 +2,8 @@
 // is lost.
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString, entityFile, ruleNames } from "../../harness/servicebus/namespace.ts";
 

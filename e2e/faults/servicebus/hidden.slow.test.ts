@@ -6,10 +6,10 @@ import { ServiceBusAdministrationClient, type ServiceBusReceiver } from "@azure/
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
-import { startProxy } from "../../harness/proxy.ts";
 import { connect, connectionString, entityFile, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { numbered } from "../durability/load.ts";

@@ -3,9 +3,9 @@ import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { isFullRun } from "../../harness/full-run.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { connect, connectionString, entityFile, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { fields } from "@amqp/codec10";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, putToken, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";

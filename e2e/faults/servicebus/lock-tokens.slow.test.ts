@@ -2,8 +2,8 @@
 import { arrayOf, encodeMessage, typed } from "@amqp/codec10";
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { beforeAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { connect, connectionString, entityFile, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 

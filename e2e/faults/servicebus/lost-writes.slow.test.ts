@@ -3,8 +3,8 @@
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { beforeAll, describe, expect, it } from "vitest";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 
 const SESSION_LEASE = /^amqp-sb\.\w+\.s\./;

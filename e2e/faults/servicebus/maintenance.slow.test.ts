@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage } from "@amqp/codec10";
 import { expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile, putToken } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";

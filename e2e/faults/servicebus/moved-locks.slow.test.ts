@@ -1,8 +1,8 @@
 // A message's lock keeps its one holder when its gateway stops, or another gateway adopts it.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
-import { startProxy } from "../../harness/proxy.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 
 /** A gateway with its own way to NATS. */

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ConsumeMessage } from "amqplib";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 
 const QUEUES = [

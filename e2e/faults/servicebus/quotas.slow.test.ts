@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import {
   connect,
   connectionString,

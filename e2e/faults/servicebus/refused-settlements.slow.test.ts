@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { arrayOf, fields, type Outcome, typed } from "@amqp/codec10";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { fillReserve, LIMIT_BYTES, storedBytes } from "../../harness/servicebus/full-storage.ts";
 import {
   connect,

@@ -1,8 +1,8 @@
 // Messages are removed through one gateway, while their receivers stay attached to another.
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { type BusGateway, startBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";

@@ -2,9 +2,9 @@
 
 import { encodeValue, typed } from "@amqp/codec10";
 import { afterAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { openNats } from "../../harness/nats-client.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { openNats } from "../../harness/nats/client.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import {
   connect,

@@ -8,8 +8,8 @@ import {
   type ServiceBusReceivedMessage,
 } from "@azure/service-bus";
 import { expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 
 const LOCK_SECONDS = 20;

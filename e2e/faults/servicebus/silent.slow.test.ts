@@ -2,8 +2,8 @@
 // subscriptions.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";

@@ -1,6 +1,6 @@
 // @azure/service-bus, unchanged, while its gateway stops in order, as in a rolling update.
 import { expect, it } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { needs } from "../../harness/platform.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 

@@ -1,11 +1,11 @@
 // A request of several parts is written once and never undone, and changes of one record take turns.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import {
   connect,

@@ -3,9 +3,9 @@
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { type Channel, type ChannelModel, type ConfirmChannel, connect as connectTo, type Message } from "amqplib";
+import { target } from "../gateways/target.ts";
 import { afterTest } from "../owned.ts";
 import { until } from "../patience.ts";
-import { target } from "../target.ts";
 
 export { until };
 

@@ -12,8 +12,8 @@ import rhea, {
   type Sender,
   type SenderOptions,
 } from "rhea";
+import { hasProfile } from "../gateways/reference.ts";
 import { afterTest } from "../owned.ts";
-import { hasProfile } from "../reference.ts";
 
 const open: Set<Connection> = new Set();
 

@@ -1,6 +1,6 @@
 // rhea's connections to the broker that a test file has beside amqplib's.
 import type { Connection } from "rhea";
-import { target } from "../target.ts";
+import { target } from "../gateways/target.ts";
 import { connectTo } from "./links.ts";
 
 export { openReceiver, openSender, type Received, send } from "./links.ts";

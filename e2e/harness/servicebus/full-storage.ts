@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { expect } from "vitest";
-import type { BootedGateway } from "../booted.ts";
+import type { BootedGateway } from "../gateways/booted.ts";
 import { connectionString, connect as connectSdk } from "./namespace.ts";
 
 /** For `--stream-max-bytes`. Its last tenth is the reserve. */

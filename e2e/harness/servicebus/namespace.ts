@@ -7,7 +7,7 @@ import {
   type ServiceBusReceiver,
   type ServiceBusRuleManager,
 } from "@azure/service-bus";
-import { type BootedGateway, type BootOptions, bootGateway } from "../booted.ts";
+import { type BootedGateway, type BootOptions, bootGateway } from "../gateways/booted.ts";
 import { afterTest } from "../owned.ts";
 import { PATIENCE } from "../patience.ts";
 import type { Transactor } from "../transactor.ts";

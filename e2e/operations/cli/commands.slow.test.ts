@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import amqp from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { type Ran, runCommand, start } from "./run.ts";

@@ -7,8 +7,8 @@ import { gzipSync } from "node:zlib";
 import { beforeAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { start } from "./run.ts";
 

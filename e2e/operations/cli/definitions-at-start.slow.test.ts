@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "amqplib";
 import { expect, test } from "vitest";
-import { failToStart, startGateway } from "../../harness/gateway.ts";
+import { failToStart, startGateway } from "../../harness/gateways/gateway.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 
 function definitions(vhost: string, source = "orders"): string {

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import amqp, { type ChannelModel, type ConfirmChannel, type Options } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { BARE_ENV, BIN, startGateway } from "../../harness/gateway.ts";
+import { BARE_ENV, BIN, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { start } from "./run.ts";

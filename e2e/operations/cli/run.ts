@@ -3,7 +3,7 @@ import { type ChildProcess, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
-import { BARE_ENV, BIN } from "../../harness/gateway.ts";
+import { BARE_ENV, BIN } from "../../harness/gateways/gateway.ts";
 import { own } from "../../harness/owned.ts";
 
 /** What a command has printed, and its exit code. */

@@ -4,8 +4,8 @@ import { SETTINGS } from "@amqp/gateway";
 import { connect } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
-import { startGateway } from "../../harness/gateway.ts";
-import { ask, opsPort } from "../../harness/ops.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { ask, opsPort } from "../../harness/gateways/ops.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 

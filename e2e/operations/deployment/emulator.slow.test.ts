@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
-import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import * as probe from "../../security/door-probes.ts";

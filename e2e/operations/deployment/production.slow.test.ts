@@ -7,9 +7,9 @@ import { text } from "node:stream/consumers";
 import { connect } from "amqplib";
 import { beforeAll, expect, it } from "vitest";
 import { freePort } from "../../harness/free-ports.ts";
-import { BIN, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { BIN, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
 import { Production } from "./production.ts";
 

@@ -8,7 +8,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { parse } from "yaml";
 import { freePorts } from "../../harness/free-ports.ts";
-import { BIN, type Gateway, startGateway } from "../../harness/gateway.ts";
+import { BIN, type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { endProcess, own, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 

@@ -5,11 +5,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "amqplib";
 import { expect, test } from "vitest";
-import { etcRabbitMq } from "../../harness/etc-rabbitmq.ts";
+import { etcRabbitMq } from "../../harness/containers/etc-rabbitmq.ts";
 import { freePort } from "../../harness/free-ports.ts";
-import { failToStart, type Gateway, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { opsPort } from "../../harness/ops.ts";
+import { failToStart, type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { opsPort } from "../../harness/gateways/ops.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 
 const docker = join(import.meta.dirname, "../../../deploy/docker");

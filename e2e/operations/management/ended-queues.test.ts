@@ -2,9 +2,9 @@
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 const ADMIN = { user: "admin", password: "secret" };

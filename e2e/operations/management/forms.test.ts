@@ -5,8 +5,8 @@ import fc from "fast-check";
 import { beforeAll, expect, it } from "vitest";
 import * as keys from "../../../apps/console/src/dialogs/keys.ts";
 import { fromRows, toRows } from "../../../apps/console/src/dialogs/rows.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 
 let http: Http;
 beforeAll(async () => {

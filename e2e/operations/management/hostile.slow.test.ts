@@ -4,10 +4,10 @@ import { type IncomingMessage, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { opsPort } from "../../harness/ops.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { opsPort } from "../../harness/gateways/ops.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 let gateway: Gateway;

@@ -2,8 +2,8 @@
 import type { ServiceBusClient, ServiceBusMessage } from "@azure/service-bus";
 import { type ChannelModel, type ConfirmChannel, connect, type Options } from "amqplib";
 import { expect } from "vitest";
-import { type Gateway, type GatewayOptions, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { type Gateway, type GatewayOptions, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { entityFile } from "../../harness/servicebus/entity-file.ts";
 
 export interface Site {

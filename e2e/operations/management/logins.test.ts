@@ -2,10 +2,10 @@
 import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { app, consumer, DocumentedNats, umbrella } from "../../harness/documented-nats.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { app, consumer, DocumentedNats, umbrella } from "../../harness/nats/documented-nats.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 const args = ["--management-port", "0"];

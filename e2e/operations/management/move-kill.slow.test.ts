@@ -1,9 +1,9 @@
 // SIGKILL in the middle of a move, for the gateway that serves the API and for `queue move`.
 import { ServiceBusClient } from "@azure/service-bus";
 import { afterEach, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectionString } from "../../harness/servicebus/entity-file.ts";
 import { start } from "../cli/run.ts";

@@ -2,8 +2,8 @@
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 
 const Q = "queues/{vhost}/{queue}";
 const E = "servicebus/{entity}";

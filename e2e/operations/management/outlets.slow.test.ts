@@ -2,9 +2,9 @@
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { managementUrl } from "../../harness/http.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { act, faultsOf, launchBrowser, logIn, openTab, withoutBrowser } from "./browser.ts";
 

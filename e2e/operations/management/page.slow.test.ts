@@ -6,9 +6,9 @@ import type { AddressInfo } from "node:net";
 import { type ChannelModel, connect } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { inImage } from "../../security/logins/image.ts";
 import {

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../harness/script.ts";
 

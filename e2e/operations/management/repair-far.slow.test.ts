@@ -1,6 +1,6 @@
 // A repair behind more messages than a move may hold. A delivery limit lowers that number from 500,000 to 10,000.
 import { afterEach, expect, it } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { type Site, startSite } from "./incident.ts";
 

@@ -6,7 +6,7 @@ import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats, headers as natsHeaders } from "@nats-io/transport-node";
 import rhea from "rhea";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { Http, type Reply } from "../../harness/http.ts";
+import { Http, type Reply } from "../../harness/gateways/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { start } from "../cli/run.ts";

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, it } from "vitest";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { declareWork, poison, startSite } from "./incident.ts";
 

@@ -2,8 +2,8 @@
 // chromium-headless-shell and fonts-inter: node e2e/operations/management/screenshots.ts
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { startGateway } from "../../harness/gateway.ts";
-import { managementUrl } from "../../harness/http.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { launchBrowser, logIn } from "./browser.ts";
 import { runShop } from "./demo.ts";

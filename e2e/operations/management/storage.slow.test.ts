@@ -1,6 +1,6 @@
 // The storage report on a cluster.
 import { afterAll, expect, it } from "vitest";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { startSite } from "./incident.ts";
 

@@ -1,8 +1,8 @@
 // Requests of Terraform, Ansible, Hop and EasyNetQ, with RabbitMQ's answers.
 import { beforeAll, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 
 const ARGS = ["--profile", "rabbitmq", "--management-port", "0", "--user", "guest:guest"];

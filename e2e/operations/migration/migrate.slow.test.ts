@@ -8,12 +8,12 @@ import { EXACT_PROPERTIES, nextExact, publishExact } from "../../clients/rabbitm
 import { missingRabbitMq, startRabbitMq } from "../../clients/rabbitmq/rabbitmq.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { freePorts } from "../../harness/free-ports.ts";
 import { sample, takeTurns } from "../../harness/full-run.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { type Started, start } from "../cli/run.ts";

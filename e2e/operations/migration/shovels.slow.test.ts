@@ -4,10 +4,10 @@ import { EXACT_PROPERTIES, nextExact, publishExact } from "../../clients/rabbitm
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { Authority, missingOpenssl } from "../../harness/authority.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { start } from "../cli/run.ts";

@@ -2,8 +2,8 @@
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { failToStart, startGateway } from "../../harness/gateway.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { failToStart, startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterEach(releaseAll);

@@ -5,9 +5,9 @@ import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { burst, channelOn, server } from "../../faults/environments/site.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { NatsTap } from "../../harness/nats-tap.ts";
-import { opsPort, scrape } from "../../harness/ops.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { opsPort, scrape } from "../../harness/gateways/ops.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { expectReported, openOverview, withoutTools } from "./reported.ts";
 

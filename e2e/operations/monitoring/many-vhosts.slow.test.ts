@@ -2,7 +2,7 @@
 import { startTestBroker } from "@amqp/gateway";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 
 it("charts all virtual hosts, without listing the stream's consumers once for each", async () => {
   const vhosts = Array.from({ length: 22 }, (_, index) => `v${index}`);

@@ -1,9 +1,9 @@
 // What a gateway with users says while NATS is down.
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats-cluster.ts";
-import { opsPort, scrape } from "../../harness/ops.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { opsPort, scrape } from "../../harness/gateways/ops.ts";
+import { NatsCluster, SYSTEM_ACCOUNT } from "../../harness/nats/cluster.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";

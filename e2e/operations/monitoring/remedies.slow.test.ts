@@ -9,12 +9,12 @@ import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vite
 import { burst } from "../../faults/environments/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { isFullRun } from "../../harness/full-run.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
-import { scrape } from "../../harness/ops.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { scrape } from "../../harness/gateways/ops.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";

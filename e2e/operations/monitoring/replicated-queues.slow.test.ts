@@ -2,9 +2,9 @@
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { afterAll, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
 import { runCommand, start } from "../cli/run.ts";

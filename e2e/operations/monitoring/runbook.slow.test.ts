@@ -6,8 +6,8 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
-import { opsPort } from "../../harness/ops.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { opsPort } from "../../harness/gateways/ops.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 

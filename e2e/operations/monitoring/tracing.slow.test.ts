@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo as connect10, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 

@@ -1,10 +1,10 @@
 // A queue whose consumer has no leader, beside one that is healthy.
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { NatsCluster } from "../../harness/nats-cluster.ts";
-import { opsPort, scrape } from "../../harness/ops.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { opsPort, scrape } from "../../harness/gateways/ops.ts";
+import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { start } from "../cli/run.ts";

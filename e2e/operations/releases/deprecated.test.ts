@@ -15,7 +15,7 @@ import { checkName, NAME_CHARACTERS } from "@amqp/translator";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import amqp from "amqplib";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 
 const log = createLog("silent", { write: () => undefined });
 const LISTEN = { host: "127.0.0.1", port: 0, version: "0" };

@@ -8,7 +8,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { headers } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import amqp from "amqplib";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 import { connectionString, entityFile } from "../../harness/servicebus/entity-file.ts";
 
 export const MUTES = [

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { ApiNames } from "../../../scripts/api-names.ts";
 import { freePorts } from "../../harness/free-ports.ts";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { FOLDER, RELEASES, recorded } from "../../harness/releases.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { serviceBusEnv } from "./contents.ts";

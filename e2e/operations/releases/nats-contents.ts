@@ -5,7 +5,7 @@ import { ok } from "node:assert/strict";
 import { jetstream } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import amqp from "amqplib";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 
 export const NATS_ENV = { AMQP_PROFILE: "rabbitmq", AMQP_MANAGEMENT_PORT: "0" };
 

@@ -1,7 +1,7 @@
 // More histories than bindings.test.ts has. AMQP_MODEL_SEEDS=100 runs that many, AMQP_MODEL_SEED=7 only that one.
 import { describe, it } from "vitest";
-import { untilStreamEmpty } from "../../harness/nats-client.ts";
-import { ownTarget, target } from "../../harness/target.ts";
+import { ownTarget, target } from "../../harness/gateways/target.ts";
+import { untilStreamEmpty } from "../../harness/nats/client.ts";
 import { expectNoDifference, PATIENT } from "./seeds.ts";
 
 ownTarget();

@@ -2,8 +2,8 @@
 // holds exactly what AMQP says. The same histories run on RabbitMQ where AMQP_REFERENCE_URL names one. This is the
 // first of the histories; bindings.slow.test.ts has more.
 import { describe, expect, it } from "vitest";
-import { untilStreamEmpty } from "../../harness/nats-client.ts";
-import { ownTarget, target } from "../../harness/target.ts";
+import { ownTarget, target } from "../../harness/gateways/target.ts";
+import { untilStreamEmpty } from "../../harness/nats/client.ts";
 import { history, type Operation, shrink } from "./operations.ts";
 import { expectNoDifference, PATIENT } from "./seeds.ts";
 

@@ -12,9 +12,9 @@ import {
   queueName,
   send,
 } from "../../harness/amqplib/session.ts";
-import { untilStreamEmpty } from "../../harness/nats-client.ts";
+import { ownTarget, target } from "../../harness/gateways/target.ts";
+import { untilStreamEmpty } from "../../harness/nats/client.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
-import { ownTarget, target } from "../../harness/target.ts";
 
 ownTarget();
 afterAll(async () => {

@@ -1,9 +1,9 @@
 // One history of a seed on the broker under test and on the model. AMQP_MODEL_STEPS makes it longer. A difference is
 // reported with the shortest history that shows it.
 import { expect } from "vitest";
+import { isReference } from "../../harness/gateways/reference.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { isReference } from "../../harness/reference.ts";
-import { target } from "../../harness/target.ts";
 import { history, type Operation, shrink, spell } from "./operations.ts";
 import type { Place } from "./pair.ts";
 import { Difference, run } from "./runner.ts";

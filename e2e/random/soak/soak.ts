@@ -1,7 +1,7 @@
 // The soak: mixed load with churn on a fleet in which nothing fails, for as long as one likes, and what it left behind.
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../harness/free-ports.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { randomOf } from "../../harness/random.ts";
 import { oneServer } from "../torture/faults/nats.ts";
 import { Processes } from "../torture/faults/processes.ts";

@@ -2,7 +2,7 @@
 // consumers, keys and messages.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { openNats } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats/client.ts";
 
 const run = promisify(execFile);
 const PREFIX = "$KV.amqp.";

@@ -1,9 +1,9 @@
 // Ages the store before the first fault, and checks the law "nothing deleted returns" after the last one.
 import { openBucket } from "@amqp/topology";
-import { outliveMarkers, rollBlock } from "../../harness/aged-bucket.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import type { Violation } from "../../harness/laws/violation.ts";
-import type { NatsClient } from "../../harness/nats-client.ts";
+import { outliveMarkers, rollBlock } from "../../harness/nats/aged-bucket.ts";
+import type { NatsClient } from "../../harness/nats/client.ts";
 import { until } from "../../harness/patience.ts";
 import type { Random } from "../../harness/random.ts";
 import { type Answer, Peer } from "./actors/peer.ts";

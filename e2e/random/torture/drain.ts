@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { openBucket } from "@amqp/topology";
 import { JetStreamApiCodes } from "@nats-io/jetstream";
 import { type Leftovers, now } from "../../harness/laws/history.ts";
-import type { NatsClient } from "../../harness/nats-client.ts";
+import type { NatsClient } from "../../harness/nats/client.ts";
 import { until } from "../../harness/patience.ts";
 import type { Random } from "../../harness/random.ts";
 import type { Peer } from "./actors/peer.ts";

@@ -3,8 +3,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { AUDIENCE, ISSUER, now, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
-import { documented } from "../../harness/documented.ts";
-import { app } from "../../harness/documented-nats.ts";
+import { documented } from "../../harness/nats/documented.ts";
+import { app } from "../../harness/nats/documented-nats.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { GUEST, type Login } from "./actors/peer.ts";
 import type { Setup } from "./setup.ts";

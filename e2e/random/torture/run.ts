@@ -5,7 +5,7 @@ import { check, explain } from "../../harness/laws/check.ts";
 import { type History, now } from "../../harness/laws/history.ts";
 import { nothingStalls } from "../../harness/laws/stalls.ts";
 import type { Violation } from "../../harness/laws/violation.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { type Random, randomOf } from "../../harness/random.ts";
 import { consumer10, publisher10 } from "./actors/actors10.ts";
 import { bulkClient } from "./actors/bulk-client.ts";

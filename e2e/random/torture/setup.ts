@@ -1,8 +1,8 @@
 // The setup of a torture run, drawn from its seed. To add a feature, add a dimension here and read it where the feature
 // is used. Each dimension has its own random stream, so a new one does not change the other values of any seed.
 
+import { DAMAGES } from "../../harness/faults/storage-faults.ts";
 import { randomOf } from "../../harness/random.ts";
-import { DAMAGES } from "../../harness/storage-faults.ts";
 
 /** The possible values by dimension. A value that is listed twice is drawn twice as often. */
 export type Dimensions = Readonly<Record<string, readonly (string | number | boolean)[]>>;

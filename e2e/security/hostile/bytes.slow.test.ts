@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { type FieldsOf, FrameType, frame, PROTOCOL_HEADER } from "@amqp/codec";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { AmqpSocket, methodOf } from "../../harness/socket.ts";

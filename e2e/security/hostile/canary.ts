@@ -2,7 +2,7 @@
 // slowest round trip is remembered. Every hostile test runs one: other connections must be unharmed.
 import { afterAll, beforeAll, expect } from "vitest";
 import { declare } from "../../faults/durability/load.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { until } from "../../harness/patience.ts";
 import { AmqpSocket } from "../../harness/socket.ts";

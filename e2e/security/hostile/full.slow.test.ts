@@ -1,7 +1,7 @@
 // Expired messages whose dead letters find no room: the queue can still be purged, which is what makes room.
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { AmqpSocket } from "../../harness/socket.ts";

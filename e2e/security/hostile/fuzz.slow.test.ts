@@ -13,9 +13,9 @@ import {
 } from "@amqp/codec";
 import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
+import { retainedBytes, startProbed } from "../../harness/gateways/probed.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { retainedBytes, startProbed } from "../../harness/probed.ts";
 import { methodOf } from "../../harness/socket.ts";
 import { startCanary } from "./canary.ts";
 

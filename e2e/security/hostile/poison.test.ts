@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import type { Message } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { AmqpSocket } from "../../harness/socket.ts";

@@ -6,7 +6,7 @@ import { PROTOCOL_HEADER } from "@amqp/codec";
 import { encodeFrame, encodeProtocolHeader, type PerformativeInput } from "@amqp/codec10";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openPublisher } from "../../faults/durability/load.ts";
-import { type Gateway, startGateway } from "../../harness/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { AmqpSocket, methodOf } from "../../harness/socket.ts";
 import { keepUnharmed, startCanary } from "./canary.ts";

@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { connect, credentials } from "amqplib";
 import { expect, it } from "vitest";
 import { Authority } from "../../harness/authority.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { definitionsFile, httpOf, inImage, troublesOf } from "./image.ts";
 

@@ -4,12 +4,12 @@ import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { IMAGE_DEFAULTS_TEXT } from "../../harness/etc-rabbitmq.ts";
-import { managementUrl } from "../../harness/http.ts";
+import { IMAGE_DEFAULTS_TEXT } from "../../harness/containers/etc-rabbitmq.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { needs } from "../../harness/platform.ts";
-import { startProxy } from "../../harness/proxy.ts";
 import {
   type Access,
   definitionsOf,

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, sep } from "node:path";
 import { connect } from "amqplib";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 import { rightsOf } from "./observe.ts";
 
 /** The values of RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS. A dash leaves the variable unset. */

@@ -1,9 +1,9 @@
 // A gateway with the defaults of the image that replaces RabbitMQ's, on loopback.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { BootedGateway, BootOptions } from "../../harness/booted.ts";
-import { etcRabbitMq } from "../../harness/etc-rabbitmq.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { etcRabbitMq } from "../../harness/containers/etc-rabbitmq.ts";
+import type { BootedGateway, BootOptions } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 
 /** `conf` is the mounted rabbitmq.conf. */

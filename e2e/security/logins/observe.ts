@@ -1,6 +1,6 @@
 // Finds out who can log in to a broker, and with which rights. RabbitMQ and the gateway get the same clients.
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
-import { Http } from "../../harness/http.ts";
+import { Http } from "../../harness/gateways/http.ts";
 import { type Case, earlierSettings } from "./cases.ts";
 
 export interface Broker {

@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { managementUrl } from "../../harness/http.ts";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { managementUrl } from "../../harness/gateways/http.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { startProxy } from "../../harness/proxy.ts";
 import { allCombinations, type Case, pairsOf, writeSettings } from "./cases.ts";
 import { inImage } from "./image.ts";
 import { type Admitted, type Broker, observe } from "./observe.ts";

@@ -2,7 +2,7 @@
 import { encodeMessage } from "@amqp/codec10";
 import { connect } from "amqplib";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
 
 it.for([

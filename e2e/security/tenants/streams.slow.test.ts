@@ -9,8 +9,8 @@ import { AUDIENCE, ISSUER, KeyServer, signing, token } from "../../../packages/p
 import { account, burst, consume, gateway, logOf, MIB, server } from "../../faults/environments/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
 import { freePort } from "../../harness/free-ports.ts";
+import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";

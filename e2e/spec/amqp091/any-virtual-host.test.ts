@@ -1,10 +1,10 @@
 // AMQP_VHOSTS=*: a virtual host exists as soon as a client of either protocol connects to it.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { hasProfile } from "../../harness/reference.ts";
 import { connectTo, openReceiver, openSender, refusedOpen, send } from "../../harness/rhea/links.ts";
 
 let gateway: BootedGateway;

@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto";
 import { decodeProperties, type FieldTable, type FieldValue } from "@amqp/codec";
 import { expect, it } from "vitest";
-import { hasProfile, isReference } from "../../harness/reference.ts";
+import { hasProfile, isReference } from "../../harness/gateways/reference.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
-import { target } from "../../harness/target.ts";
 
 function inEveryPlace(field: FieldValue): FieldTable {
   return [

@@ -3,9 +3,9 @@
 import { describe, expect, it } from "vitest";
 import { refusalOf } from "../../harness/amqplib/refusal.ts";
 import { connect, exchangeName, newExchange, newQueue, openChannel } from "../../harness/amqplib/session.ts";
-import { hasProfile } from "../../harness/reference.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
-import { target } from "../../harness/target.ts";
 import { differs } from "../differences.ts";
 
 /** The channel is closed with 540, the connection goes on. */

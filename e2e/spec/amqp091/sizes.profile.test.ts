@@ -1,10 +1,10 @@
 // RabbitMQ's size limits, under the profile.
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { gateway, open } = twoGateways(bootGateway);
 

@@ -3,8 +3,8 @@ import { Connection } from "rabbitmq-client";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 
 const { gateway, open } = twoGateways(bootGateway);
 

@@ -2,8 +2,8 @@
 import { connect, type Options } from "amqplib";
 import { afterEach, expect, it } from "vitest";
 import { queueName, until } from "../../harness/amqplib/session.ts";
-import { isReference } from "../../harness/reference.ts";
-import { ownTarget, target } from "../../harness/target.ts";
+import { isReference } from "../../harness/gateways/reference.ts";
+import { ownTarget, target } from "../../harness/gateways/target.ts";
 
 // A reference broker has none of them.
 ownTarget({ AMQP_VHOSTS: "staging, test" });

@@ -12,9 +12,9 @@ import {
   type PropertiesInput,
 } from "@amqp/codec";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { hasProfile } from "../../harness/reference.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { AmqpSocket, type Handshake } from "../../harness/socket.ts";
-import { target } from "../../harness/target.ts";
 import { differs } from "../differences.ts";
 
 const DECLARE = { passive: false, durable: false, exclusive: true, autoDelete: false, nowait: false, arguments: [] };

@@ -2,8 +2,8 @@
 import { FrameType, frame, METHODS, type MethodName } from "@amqp/codec";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { newQueue, openChannel } from "../../harness/amqplib/session.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { AmqpSocket, methodOf } from "../../harness/socket.ts";
-import { target } from "../../harness/target.ts";
 import { differs } from "../differences.ts";
 
 const GET = { queue: "test-no-such-queue", noAck: true } as const;

@@ -2,9 +2,9 @@
 // Several tests at a time: a broker lets a peer that it refuses, or that is silent, wait for seconds.
 import { encodeTable, FrameType, fromPlain, PROTOCOL_HEADER, toPlain } from "@amqp/codec";
 import { afterAll, describe, expect, it } from "vitest";
+import { target } from "../../harness/gateways/target.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { AmqpSocket, type Handshake } from "../../harness/socket.ts";
-import { target } from "../../harness/target.ts";
 import { differs } from "../differences.ts";
 
 const sockets: AmqpSocket[] = [];

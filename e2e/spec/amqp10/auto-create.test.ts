@@ -1,7 +1,7 @@
 // Queues and topics that are created at their first use, with the frames of Qpid JMS.
 import { beforeAll, describe, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { until } from "../../harness/patience.ts";
 import { ANONYMOUS_PRODUCER, consumerOf, textMessage } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";

@@ -11,10 +11,10 @@ import {
 } from "@amqp/codec10";
 import { type Message, type Sender, types } from "rhea";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { hasProfile } from "../../harness/reference.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 
 let gateway: BootedGateway;

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { type EventContext, filter, type Message, type Sender, types } from "rhea";
 import { describe, expect, it } from "vitest";
 import { exchangeName, openChannel, queueName, until } from "../../harness/amqplib/session.ts";
-import { hasProfile } from "../../harness/reference.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { ANONYMOUS_PRODUCER, browserOf, consumerOf, textMessage } from "../../harness/rhea/jms.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
-import { target } from "../../harness/target.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 async function queueWith(...names: string[]): Promise<string> {

@@ -5,11 +5,11 @@ import { encodeProtocolHeader } from "@amqp/codec10";
 import { message } from "rhea";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { login } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { hasProfile } from "../../harness/reference.ts";
 import { connectTo, openReceiver, openSender, refusedOpen } from "../../harness/rhea/links.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
 

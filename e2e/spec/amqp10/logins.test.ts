@@ -13,10 +13,10 @@ import {
 } from "../../../packages/protocols/test/auth/issuer.ts";
 import { login } from "../../harness/amqplib/logins.ts";
 import { Authority, missingOpenssl } from "../../harness/authority.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { app, consumer, DocumentedNats, publisher } from "../../harness/documented-nats.ts";
-import { startGateway } from "../../harness/gateway.ts";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { app, consumer, DocumentedNats, publisher } from "../../harness/nats/documented-nats.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, refusedOpen, send } from "../../harness/rhea/links.ts";

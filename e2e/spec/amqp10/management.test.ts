@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { types } from "rhea";
 import { describe, expect, it } from "vitest";
 import { exchangeName, openChannel, queueName, until } from "../../harness/amqplib/session.ts";
-import { hasProfile } from "../../harness/reference.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
 

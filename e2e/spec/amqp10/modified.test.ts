@@ -2,8 +2,8 @@
 import { type Entries, fields, lookup } from "@amqp/codec10";
 import { expect, it, onTestFinished } from "vitest";
 import { exchangeName, openChannel, queueName, until } from "../../harness/amqplib/session.ts";
-import { hasProfile } from "../../harness/reference.ts";
-import { target } from "../../harness/target.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { type Taken, Transactor } from "../../harness/transactor.ts";
 
 async function connect(): Promise<Transactor> {

@@ -2,9 +2,9 @@
 import { connect } from "node:net";
 import { encodeFrame, FrameReader } from "@amqp/codec10";
 import { expect, it, onTestFinished } from "vitest";
+import { target } from "../../harness/gateways/target.ts";
 import { until } from "../../harness/patience.ts";
 import { connect10, openReceiver, openSender } from "../../harness/rhea/session.ts";
-import { target } from "../../harness/target.ts";
 
 it("a sender does not stall when some of its messages are unroutable", async () => {
   const [messages, window] = [3_000, 100];

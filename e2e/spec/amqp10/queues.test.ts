@@ -4,7 +4,7 @@ import { encodeMessage } from "@amqp/codec10";
 import { message } from "rhea";
 import { describe, expect, it } from "vitest";
 import { exchangeName, openChannel, openConfirmChannel, queueName, until } from "../../harness/amqplib/session.ts";
-import { hasProfile } from "../../harness/reference.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
 
 const digest = (octets: Buffer): string => createHash("sha256").update(octets).digest("hex");

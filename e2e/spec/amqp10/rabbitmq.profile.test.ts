@@ -4,8 +4,8 @@ import type { Connection, EventContext, Receiver } from "rhea";
 import { describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { exchangeName, openConfirmChannel, queueName, until } from "../../harness/amqplib/session.ts";
+import { ownTarget } from "../../harness/gateways/target.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
-import { ownTarget } from "../../harness/target.ts";
 
 ownTarget({ AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest" });
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConfirmChannel, connect } from "amqplib";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { missing, runScript } from "../../harness/script.ts";
 import { Transactor } from "../../harness/transactor.ts";

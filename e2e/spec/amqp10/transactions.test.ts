@@ -2,8 +2,8 @@
 import type { ConfirmChannel } from "amqplib";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openConfirmChannel, queueName } from "../../harness/amqplib/session.ts";
+import { target } from "../../harness/gateways/target.ts";
 import { missing, runScript } from "../../harness/script.ts";
-import { target } from "../../harness/target.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
 let channel: ConfirmChannel;

@@ -2,11 +2,11 @@ import type { Message } from "amqplib";
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
-import { bootGateway } from "../../harness/booted.ts";
 import { declareDelayed, publishDelayed, retryAt, transactor } from "../../harness/delays.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { gateway, open, http } = twoGateways(bootGateway);
 const DELAY_MS = 1_000;

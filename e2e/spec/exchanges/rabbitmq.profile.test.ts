@@ -3,7 +3,7 @@ import type { ConsumeMessage } from "amqplib";
 import { describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { exchangeName, openConfirmChannel, publish, queueName, until } from "../../harness/amqplib/session.ts";
-import { ownTarget } from "../../harness/target.ts";
+import { ownTarget } from "../../harness/gateways/target.ts";
 
 ownTarget({ AMQP_PROFILE: "rabbitmq" });
 

@@ -4,12 +4,12 @@ import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 import { visit } from "../../operations/management/visitor.ts";
 
 const { gateway, open, connect, http } = twoGateways(bootGateway);

@@ -3,8 +3,8 @@ import type { ConfirmChannel } from "amqplib";
 import { beforeAll, describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, closing, type Login, login, publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 import { Transactor } from "../../harness/transactor.ts";
 

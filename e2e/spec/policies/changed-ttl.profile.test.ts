@@ -4,9 +4,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 import { start } from "../../operations/cli/run.ts";
 
 const { gateway, open, http } = twoGateways(bootGateway);

@@ -2,9 +2,9 @@
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { closing, publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 import { start } from "../../operations/cli/run.ts";
 
 const { gateway, connect, open, http } = twoGateways(bootGateway);

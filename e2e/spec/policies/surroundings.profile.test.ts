@@ -9,10 +9,10 @@ import { connect } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, closing, login, publish } from "../../harness/amqplib/logins.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
 import { freePorts } from "../../harness/free-ports.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../harness/script.ts";
 

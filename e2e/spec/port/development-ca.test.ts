@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../harness/script.ts";

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import amqplib from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
 import { Authority, missingOpenssl } from "../../harness/authority.ts";
-import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo } from "../../harness/rhea/links.ts";
 import { connect as connectAzure, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";

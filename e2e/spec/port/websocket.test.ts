@@ -5,7 +5,7 @@ import { create_container } from "rhea";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { WebSocket as WebSocketOfNode } from "ws";
 import { Authority, missingOpenssl } from "../../harness/authority.ts";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectTo, openReceiver, openSender } from "../../harness/rhea/links.ts";
 import { connect, entityFile } from "../../harness/servicebus/namespace.ts";

@@ -1,8 +1,8 @@
 // The rules for a new queue or binding, against the ways to declare one.
 import { connect } from "amqplib";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender } from "../../harness/rhea/links.ts";
 

@@ -1,8 +1,8 @@
 // One table of the rules for a publish, against every way in.
 import { beforeAll, describe, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { APP, type Feature, type Site, send10, startShovel, storeIn, type TestMessage, WAYS } from "./ways.ts";
 
 const MAX_BODY_BYTES = 10_000;

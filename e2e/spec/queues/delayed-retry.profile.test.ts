@@ -3,10 +3,10 @@ import type { ConfirmChannel } from "amqplib";
 import { expect, it } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { get, openConfirmChannel, queueName, send, until } from "../../harness/amqplib/session.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { ownTarget } from "../../harness/gateways/target.ts";
 import { connect10, openReceiver } from "../../harness/rhea/session.ts";
-import { ownTarget } from "../../harness/target.ts";
 
 ownTarget({ AMQP_PROFILE: "rabbitmq" });
 

@@ -5,11 +5,11 @@ import { expect, it } from "vitest";
 import * as site from "../../faults/environments/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 import { randomOf } from "../../harness/random.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { gateway, open, http } = twoGateways(bootGateway);
 

@@ -10,8 +10,8 @@ import {
   publish,
   queueName,
 } from "../../harness/amqplib/session.ts";
-import { hasProfile } from "../../harness/reference.ts";
-import { ownTarget } from "../../harness/target.ts";
+import { hasProfile } from "../../harness/gateways/reference.ts";
+import { ownTarget } from "../../harness/gateways/target.ts";
 import { differs } from "../differences.ts";
 
 ownTarget({ AMQP_NAMES: "escaped" });

@@ -3,11 +3,11 @@ import type { Message } from "amqplib";
 import { expect, it } from "vitest";
 import { channelOf } from "../../harness/amqplib/logins.ts";
 import { byPriority, consume, drained, mixed, publish, texts } from "../../harness/amqplib/priorities.ts";
-import { bootGateway } from "../../harness/booted.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { randomOf } from "../../harness/random.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { gateway, connect, open, http } = twoGateways(bootGateway);
 const QUORUM = { arguments: { "x-queue-type": "quorum" } };

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import type { Message } from "amqplib";
 import { expect, it } from "vitest";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { gateway, open, http } = twoGateways(bootGateway);
 const LIMITED = { arguments: { "x-queue-type": "quorum", "x-delivery-limit": 2 } };

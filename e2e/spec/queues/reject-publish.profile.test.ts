@@ -3,11 +3,11 @@ import type { ConfirmChannel } from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { Transactor } from "../../harness/transactor.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 
 const { gateway, open, http } = twoGateways(bootGateway);
 const overflow = "reject-publish";

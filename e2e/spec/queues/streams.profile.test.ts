@@ -8,10 +8,10 @@ import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { readStream } from "../../harness/amqplib/read-stream.ts";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
-import { twoGateways } from "../../harness/two-gateways.ts";
 import { start } from "../../operations/cli/run.ts";
 
 const { gateway, open, http } = twoGateways(bootGateway);

@@ -5,8 +5,8 @@ import type { ConfirmChannel, ConsumeMessage } from "amqplib";
 import rhea from "rhea";
 import { expect, it, vi } from "vitest";
 import { exchangeName, openConfirmChannel, queueName, until } from "../../harness/amqplib/session.ts";
+import { ownTarget } from "../../harness/gateways/target.ts";
 import { connect10, openReceiver, openSender, send } from "../../harness/rhea/session.ts";
-import { ownTarget } from "../../harness/target.ts";
 
 ownTarget({ AMQP_PROFILE: "rabbitmq" });
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { arrayOf, fields, textOf } from "@amqp/codec10";
 import { type CreateQueueOptions, ServiceBusAdministrationClient, type ServiceBusClient } from "@azure/service-bus";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";

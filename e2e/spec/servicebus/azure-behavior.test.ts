@@ -9,7 +9,7 @@ import {
   type ServiceBusReceiver,
 } from "@azure/service-bus";
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";

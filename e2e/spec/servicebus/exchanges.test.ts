@@ -3,7 +3,7 @@
 import type { ServiceBusReceivedMessage, ServiceBusReceiverOptions } from "@azure/service-bus";
 import { type ConfirmChannel, connect as dial, type Options } from "amqplib";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { type NatsServer, startNats } from "../../harness/nats-server.ts";
+import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { type BusGateway, openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect } from "../../harness/servicebus/namespace.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { start } from "../../operations/cli/run.ts";

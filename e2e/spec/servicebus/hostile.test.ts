@@ -2,8 +2,8 @@
 import { encodeMessage, Message, type MessageInput, symbol, typed, type Value } from "@amqp/codec10";
 import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { connect, connectionString, putToken, ruleNames, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { type Taken, Transactor } from "../../harness/transactor.ts";
 

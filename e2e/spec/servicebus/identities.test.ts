@@ -11,7 +11,7 @@ import type { Sender } from "@amqp/engine10";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, now, type Signing, signing, token } from "../../../packages/protocols/test/auth/issuer.ts";
 import { Authority, missingOpenssl } from "../../harness/authority.ts";
-import { refusalToBoot } from "../../harness/booted.ts";
+import { refusalToBoot } from "../../harness/gateways/booted.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile, startNamespace } from "../../harness/servicebus/namespace.ts";

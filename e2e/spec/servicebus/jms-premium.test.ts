@@ -4,7 +4,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import type { Connection, TargetTerminusOptions } from "rhea";
 import { beforeAll, expect, it } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
 import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";

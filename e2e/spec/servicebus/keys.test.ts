@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { bootGateway, refusalToBoot } from "../../harness/booted.ts";
+import { bootGateway, refusalToBoot } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { connect, connectionString, entityFile, startNamespace } from "../../harness/servicebus/namespace.ts";
 

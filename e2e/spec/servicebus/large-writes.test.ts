@@ -1,7 +1,7 @@
 // A send or commit is complete when it is answered, even if its copies exceed one atomic batch of NATS.
 import { encodeMessage } from "@amqp/codec10";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { startNats } from "../../harness/nats-server.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { type BusGateway, startBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, putToken, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";

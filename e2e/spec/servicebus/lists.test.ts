@@ -1,8 +1,8 @@
 // Every list is answered while another client deletes what it lists, in Azure's API and in RabbitMQ's.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { beforeAll, expect, it } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
-import { Http, managementUrl } from "../../harness/http.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 

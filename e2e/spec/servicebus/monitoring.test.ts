@@ -1,7 +1,7 @@
 // What the management API reports about the copies of a topic's messages.
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { beforeAll, expect, it } from "vitest";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 
 let address = "";

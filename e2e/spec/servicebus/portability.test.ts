@@ -9,7 +9,7 @@ import {
 } from "@azure/service-bus";
 import { connect as connectNats, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
 import { connect, connectionString, putToken, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 

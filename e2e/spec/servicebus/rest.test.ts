@@ -4,7 +4,7 @@ import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { type BootedGateway, bootGateway } from "../../harness/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, startNamespace } from "../../harness/servicebus/namespace.ts";
 

@@ -1,8 +1,8 @@
 // What test suites need of an emulator: to know when it is ready, to begin anew, and to run beside others.
 import { ServiceBusAdministrationClient, type ServiceBusClient } from "@azure/service-bus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { bootGateway } from "../../harness/booted.ts";
-import { startNats } from "../../harness/nats-server.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { connect, connectionString, entityFile, startNamespace } from "../../harness/servicebus/namespace.ts";
 
 let port = 0;

@@ -6,8 +6,8 @@ import {
   type ServiceBusReceivedMessage,
 } from "@azure/service-bus";
 import { beforeAll, describe, expect, it } from "vitest";
-import type { BootedGateway } from "../../harness/booted.ts";
-import { openNats } from "../../harness/nats-client.ts";
+import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { until } from "../../harness/patience.ts";
 import {
   connect,

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { arrayOf, encodeMessage, fields, typed } from "@amqp/codec10";
 import { type CreateQueueOptions, ServiceBusAdministrationClient } from "@azure/service-bus";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { Http, managementUrl } from "../../harness/http.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { connect, connectionString, manage, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";

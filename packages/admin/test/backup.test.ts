@@ -4,8 +4,8 @@
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fake } from "@amqp/harness/fake.ts";
-import { openNats } from "@amqp/harness/nats-client.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { openNats } from "@amqp/harness/nats/client.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { verifyArchive } from "../src/backup/archive.ts";

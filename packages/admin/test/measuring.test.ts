@@ -3,7 +3,7 @@
 import { openBroker } from "@amqp/broker";
 import { channelOf, login } from "@amqp/harness/amqplib/logins.ts";
 import { quietLog } from "@amqp/harness/fake.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { releaseAll } from "@amqp/harness/owned.ts";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it, onTestFinished } from "vitest";

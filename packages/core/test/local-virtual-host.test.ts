@@ -1,4 +1,4 @@
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
 import type { Client } from "../src/ports/virtual-host.ts";

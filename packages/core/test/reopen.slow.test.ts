@@ -1,7 +1,7 @@
 /** An attempt to open a broker that fails leaves nothing to the next one on the same ground. */
 
 import { quietLog } from "@amqp/harness/fake.ts";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { BucketSilent, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test } from "vitest";

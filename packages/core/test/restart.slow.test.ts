@@ -1,6 +1,6 @@
 /** JetStream restarts and forgets what it delivered last: a client may hold it all the same, or have seen it. */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
 import type { Delivery } from "../src/ports/message.ts";

@@ -1,6 +1,6 @@
 /** Transactions on a real NATS server: all or nothing, also where the acknowledgements are lost with the gateway. */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import type { Delivery } from "../src/ports/message.ts";

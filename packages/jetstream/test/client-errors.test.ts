@@ -1,6 +1,6 @@
 // An application's connections may come from another copy of the NATS client than the broker's own.
 import { createRequire } from "node:module";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { PermissionViolationError } from "@nats-io/nats-core";
 import { expect, it, onTestFinished } from "vitest";
 import { bytes, NONE, Outcomes, open, until } from "../../core/test/nats/harness.ts";

@@ -1,6 +1,6 @@
 // A caller's mistakes fail at once, and are not reported as an unknown outcome.
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { clientRequests, StreamRequests } from "../src/index.ts";
 

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { checkLogged } from "@amqp/harness/fake.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { PATIENCE, until } from "@amqp/harness/patience.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { clientRequests, StreamRequests } from "../src/index.ts";

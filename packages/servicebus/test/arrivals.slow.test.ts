@@ -1,8 +1,8 @@
 // The reports of new session messages, while another NATS client deletes messages.
 
-import { openNats } from "@amqp/harness/nats-client.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
-import { NatsTap } from "@amqp/harness/nats-tap.ts";
+import { openNats } from "@amqp/harness/nats/client.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
+import { NatsTap } from "@amqp/harness/nats/tap.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { expect, it, onTestFinished } from "vitest";
 import { Lines } from "../../core/test/nats/harness.ts";

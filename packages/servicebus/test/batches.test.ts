@@ -1,6 +1,6 @@
 // Messages that are stored together, on a nats-server that is stopped and killed while it does so.
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { needs } from "@amqp/harness/platform.ts";
 import { confirmRefusal } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";

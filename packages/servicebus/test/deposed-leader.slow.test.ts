@@ -1,8 +1,8 @@
 // The stream's leader loses its peers but still reaches the gateway's server, so it answers beside its successor.
 
-import { NatsCluster } from "@amqp/harness/nats-cluster.ts";
+import { startProxy } from "@amqp/harness/faults/proxy.ts";
+import { NatsCluster } from "@amqp/harness/nats/cluster.ts";
 import { until } from "@amqp/harness/patience.ts";
-import { startProxy } from "@amqp/harness/proxy.ts";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { SERVICE_BUS_ROOT as ROOT } from "../../core/src/nats/provision/specs.ts";

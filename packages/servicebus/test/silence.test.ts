@@ -2,7 +2,7 @@
 
 import type { Gateways } from "@amqp/core/ports";
 import { fake } from "@amqp/harness/fake.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Announcements } from "../src/nats/announcements.ts";

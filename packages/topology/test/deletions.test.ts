@@ -1,7 +1,7 @@
 // A deletion needs the lease and the latest revision, and is final.
 
 import { fake } from "@amqp/harness/fake.ts";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import type { Queue } from "../src/entities.ts";
 import { encodeManifest, MANIFEST_KEY } from "../src/nats/manifest.ts";

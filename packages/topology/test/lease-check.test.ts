@@ -1,6 +1,6 @@
 /** A write of a record leaves for NATS while it is permitted, or not at all. */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openBucket } from "../src/nats.ts";
 import { Topology } from "../src/topology.ts";

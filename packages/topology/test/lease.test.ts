@@ -1,4 +1,4 @@
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Bucket } from "../src/bucket.ts";

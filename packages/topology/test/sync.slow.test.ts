@@ -1,6 +1,6 @@
 // The fence of the topology under a flood of writes, for minutes on a slow machine.
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openBucket } from "../src/nats.ts";
 import { encodeRecord } from "../src/records.ts";

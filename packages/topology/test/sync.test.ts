@@ -1,4 +1,4 @@
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openBucket } from "../src/nats.ts";
 import { Sync } from "../src/sync.ts";

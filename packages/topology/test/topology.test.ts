@@ -1,4 +1,4 @@
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import type { Bucket } from "../src/bucket.ts";
 import { openBucket } from "../src/nats.ts";

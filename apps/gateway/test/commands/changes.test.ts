@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { Http } from "@amqp/harness/http.ts";
+import { Http } from "@amqp/harness/gateways/http.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { Managed } from "../managed.ts";

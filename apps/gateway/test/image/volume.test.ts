@@ -5,7 +5,7 @@ import { needs } from "@amqp/harness/platform.ts";
 import { beforeEach, expect, it, vi } from "vitest";
 import { withRabbitMqVolume } from "../../src/config/image/volume.ts";
 import { gatherSettings } from "../../src/config/sources/gather.ts";
-import type { Env } from "../parsed.ts";
+import type { Env } from "../config/parsed.ts";
 
 const [OWN, OUTER, INNER] = ["/data", "/var/lib/rabbitmq", "/var/lib/rabbitmq/mnesia"] as const;
 const ADOPTED = `${OUTER}/amqp-gateway`;

@@ -2,7 +2,7 @@
 // selects.
 import { once } from "node:events";
 import { get } from "node:http";
-import { Http } from "@amqp/harness/http.ts";
+import { Http } from "@amqp/harness/gateways/http.ts";
 import { beforeAll, expect, it } from "vitest";
 import { ALL_RIGHTS, Managed } from "../managed.ts";
 

@@ -4,7 +4,7 @@ import { ManagedIdentity } from "@amqp/admin/managed-identity";
 import { fake } from "@amqp/harness/fake.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { expect, it, vi } from "vitest";
-import { error } from "../parsed.ts";
+import { error } from "../config/parsed.ts";
 
 it.for([
   [{ AMQP_HOST: "0.0.0.0", AMQP_ALLOW_ANONYMOUS: "1" }, "only on a loopback address"],

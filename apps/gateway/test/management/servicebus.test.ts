@@ -2,7 +2,7 @@
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bootGateway } from "@amqp/harness/booted.ts";
+import { bootGateway } from "@amqp/harness/gateways/booted.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, expect, it } from "vitest";
 

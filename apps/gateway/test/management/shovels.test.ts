@@ -1,6 +1,6 @@
 // A shovel takes no more than its definition, its login and the gateway's settings allow.
 
-import { Http } from "@amqp/harness/http.ts";
+import { Http } from "@amqp/harness/gateways/http.ts";
 import { beforeAll, expect, it } from "vitest";
 import { ALL_RIGHTS, Managed } from "../managed.ts";
 

@@ -4,8 +4,8 @@ import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { KeyServer, signing, token } from "../../../../packages/protocols/test/auth/issuer.ts";
 import { call } from "../../src/cli/rabbitmqctl/api.ts";
+import { error } from "../config/parsed.ts";
 import { Managed } from "../managed.ts";
-import { error } from "../parsed.ts";
 
 const key = await signing("one");
 let socket: string;

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
 import type { Reading } from "../../../harness/laws/history.ts";
-import type { NatsClient } from "../../../harness/nats-client.ts";
+import type { NatsClient } from "../../../harness/nats/client.ts";
 import type { Random } from "../../../harness/random.ts";
 
 const NAME = "native-reader";

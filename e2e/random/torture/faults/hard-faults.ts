@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
-import { startNats } from "../../../harness/nats-server.ts";
-import { mountDisk } from "../../../harness/power-cut.ts";
+import { mountDisk } from "../../../harness/faults/power-cut.ts";
+import { startNats } from "../../../harness/nats/server.ts";
 import type { NatsProcesses } from "./nats.ts";
 
 const ACCOUNT_BYTES = 32 * 1024 ** 2;

@@ -1,9 +1,9 @@
 // What a torture run is on: one nats-server, or three to five with three copies of everything, and how a part of it
 // dies and comes back.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ClusterServer, NatsCluster } from "../../../harness/nats-cluster.ts";
-import { type NatsServer, startNats } from "../../../harness/nats-server.ts";
-import { PARTITIONS } from "../../../harness/network.ts";
+import { PARTITIONS } from "../../../harness/faults/network.ts";
+import { type ClusterServer, NatsCluster } from "../../../harness/nats/cluster.ts";
+import { type NatsServer, startNats } from "../../../harness/nats/server.ts";
 import type { Namespace } from "../namespaces.ts";
 import type { StorageSetup } from "../setup.ts";
 

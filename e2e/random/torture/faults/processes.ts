@@ -1,7 +1,7 @@
 // The processes of a torture run: some gateways on one NATS server, and what may be done to them.
 import { setTimeout as sleep } from "node:timers/promises";
-import { BIN, type Gateway, startGateway } from "../../../harness/gateway.ts";
-import { managementUrl } from "../../../harness/http.ts";
+import { BIN, type Gateway, startGateway } from "../../../harness/gateways/gateway.ts";
+import { managementUrl } from "../../../harness/gateways/http.ts";
 import { type Fault, now } from "../../../harness/laws/history.ts";
 import type { NatsProcesses } from "./nats.ts";
 

@@ -1,11 +1,11 @@
 // The store of a torture run's nats-server, and the storage fault that the run's setup asks for.
 import { closeSync, fsyncSync, openSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { mountDisk, whyNoDisk } from "../../../harness/faults/power-cut.ts";
+import { damageStore, STORE_PARTS, snapshotStore } from "../../../harness/faults/storage-faults.ts";
 import type { StorageLoss } from "../../../harness/laws/history.ts";
 import { temporaryFolder } from "../../../harness/owned.ts";
-import { mountDisk, whyNoDisk } from "../../../harness/power-cut.ts";
 import { randomOf } from "../../../harness/random.ts";
-import { damageStore, STORE_PARTS, snapshotStore } from "../../../harness/storage-faults.ts";
 import type { StorageSetup } from "../setup.ts";
 import type { Processes } from "./processes.ts";
 

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, getCACertificates, setDefaultCACertificates } from "node:tls";
 import { parseArgs, promisify } from "node:util";
 import { jetstreamManager } from "@nats-io/jetstream";
-import { BIN, type Gateway } from "../../../harness/gateway.ts";
+import { BIN, type Gateway } from "../../../harness/gateways/gateway.ts";
 import { now } from "../../../harness/laws/history.ts";
 import { endProcess, releaseAll, temporaryFolder } from "../../../harness/owned.ts";
 import { until } from "../../../harness/patience.ts";

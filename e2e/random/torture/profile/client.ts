@@ -8,8 +8,8 @@ import {
   type Options,
   type Message as Received,
 } from "amqplib";
-import type { Gateway } from "../../../harness/gateway.ts";
-import { Http, managementUrl } from "../../../harness/http.ts";
+import type { Gateway } from "../../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../../harness/gateways/http.ts";
 import { PATIENCE, until } from "../../../harness/patience.ts";
 import type { Random } from "../../../harness/random.ts";
 import { Ledger, type Message } from "./ledger.ts";

@@ -1,7 +1,7 @@
 // Plays the workload of the law of conservation through amqplib.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ConfirmChannel, connect } from "amqplib";
-import { Http, managementUrl } from "../../../harness/http.ts";
+import { Http, managementUrl } from "../../../harness/gateways/http.ts";
 import { checkConservation, type QueueLife } from "../../../harness/laws/conservation.ts";
 import { type Fault, now } from "../../../harness/laws/history.ts";
 import { ENDINGS, playQueueLife, type Session, type Stage } from "../../../harness/laws/queue-life.ts";

@@ -1,9 +1,9 @@
 import { encodeMessage } from "@amqp/codec10";
 import { ServiceBusClient } from "@azure/service-bus";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { startNats } from "../../../harness/nats-server.ts";
+import { startProxy } from "../../../harness/faults/proxy.ts";
+import { startNats } from "../../../harness/nats/server.ts";
 import { until } from "../../../harness/patience.ts";
-import { startProxy } from "../../../harness/proxy.ts";
 import { connect, connectionString, putToken, startNamespace } from "../../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../../harness/transactor.ts";
 import { TENANT } from "../namespaces.ts";

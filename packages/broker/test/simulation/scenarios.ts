@@ -3,23 +3,23 @@
 import { deepStrictEqual, ok, rejects } from "node:assert";
 import { JetStreamUnavailable } from "../../../core/src/ports/jetstream.ts";
 import type { QueueSpec } from "../../../core/src/ports/virtual-host.ts";
-import { ABSENCE_RULES } from "./absence-rules.ts";
 import { Client, type Received } from "./client.ts";
-import { CLOCK_RULES } from "./clock-rules.ts";
-import { COST_RULES } from "./cost-rules.ts";
-import { ENDING_RULES } from "./ending-rules.ts";
 import { NEIGHBOUR_SCENARIOS } from "./neighbour.ts";
-import { OWNER_RULES } from "./owner-rules.ts";
 import { prepare as prepareSite } from "./prepare.ts";
-import { PROGRESS_RULES } from "./progress-rules.ts";
-import { PROOF_RULES } from "./proof-rules.ts";
-import { READER_RULES } from "./reader-rules.ts";
+import { ABSENCE_RULES } from "./rules/absence-rules.ts";
+import { CLOCK_RULES } from "./rules/clock-rules.ts";
+import { COST_RULES } from "./rules/cost-rules.ts";
+import { ENDING_RULES } from "./rules/ending-rules.ts";
+import { OWNER_RULES } from "./rules/owner-rules.ts";
+import { PROGRESS_RULES } from "./rules/progress-rules.ts";
+import { PROOF_RULES } from "./rules/proof-rules.ts";
+import { READER_RULES } from "./rules/reader-rules.ts";
+import { SLICE_RULES } from "./rules/slice-rules.ts";
+import { TTL_RULES } from "./rules/ttl-rules.ts";
+import { USE_RULES } from "./rules/use-rules.ts";
 import { Site } from "./site.ts";
-import { SLICE_RULES } from "./slice-rules.ts";
 import { setLimit } from "./source.ts";
 import { random, sleep } from "./time.ts";
-import { TTL_RULES } from "./ttl-rules.ts";
-import { USE_RULES } from "./use-rules.ts";
 
 const racesWith = (
   prepare: (spec?: Partial<QueueSpec>) => ReturnType<typeof prepareSite>,

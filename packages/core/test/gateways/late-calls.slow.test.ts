@@ -1,6 +1,6 @@
 // Calls between gateways that take effect after their caller has stopped waiting.
 import { setTimeout as sleep } from "node:timers/promises";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { releaseAll } from "@amqp/harness/owned.ts";
 import { afterEach, expect, test } from "vitest";
 import { RpcTimeout } from "../../src/gateways/rpc.ts";

@@ -1,6 +1,6 @@
 /** A gateway leads under the id by which the others reach it, also where that id changes meanwhile. */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { type Bucket, LEADER_KEY, openBucket, replicaKey, Topology } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test } from "vitest";

@@ -3,7 +3,7 @@
  * connection, while another one took over changes nothing of what that one did.
  */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NotLeading } from "../../src/gateways/leader-election.ts";
 import type { JetStream } from "../../src/ports/jetstream.ts";

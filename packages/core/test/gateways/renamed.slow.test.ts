@@ -1,6 +1,6 @@
 /** A gateway's calls to the leader take effect although it has taken a new id since it made them. */
 
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { expect, onTestFinished, test } from "vitest";
 import { isRefusal } from "../../src/refusals.ts";

@@ -3,7 +3,7 @@
  * back.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";

@@ -1,6 +1,6 @@
 /** What befalls one gateway in the very moments in which another one works on what is its own. */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { LEADER_KEY } from "@amqp/topology";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import {

@@ -1,6 +1,6 @@
 /** What is done behind a client's back is done in the end, also where NATS refuses it at first. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { ConsumerSpec, ConsumerState, JetStream } from "../../src/ports/jetstream.ts";
 import { stored } from "../nats/stored.ts";

@@ -1,7 +1,7 @@
 // A gateway that regains its lease subscribes again under the queue's mutex, and the queue's owner answers only after
 // that.
 
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { JetStream } from "../../src/ports/jetstream.ts";
 import { openRig, publish, queueSpec } from "../rig.ts";

@@ -3,7 +3,7 @@
  * does.
  */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 

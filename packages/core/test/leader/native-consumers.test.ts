@@ -1,6 +1,6 @@
 /** A durable consumer of a NATS client is no queue, and is not deleted to make one. */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openRig, queueSpec } from "../rig.ts";

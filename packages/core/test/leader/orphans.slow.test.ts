@@ -3,7 +3,7 @@
  * others.
  */
 
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, test } from "vitest";
 import type { ConsumerState, JetStream } from "../../src/ports/jetstream.ts";

@@ -3,7 +3,7 @@
  * one of several here; e2e/faults/cluster kills real ones.
  */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { ConsumerSpec, JetStream } from "../../src/ports/jetstream.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";

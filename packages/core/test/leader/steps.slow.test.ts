@@ -5,7 +5,7 @@
  */
 
 import { isFullRun } from "@amqp/harness/full-run.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { ownTime } from "@amqp/harness/own-time.ts";
 import { describe, type ExpectStatic, test, vi } from "vitest";
 import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";

@@ -1,6 +1,6 @@
 /** Gateways on one NATS server, and a queue of which a binding is being undone: what the tests of that share. */
 
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import type { Bucket, BucketListener } from "@amqp/topology";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
 import type { LocalVirtualHost } from "../../src/host/local-virtual-host.ts";

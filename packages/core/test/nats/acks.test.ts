@@ -1,4 +1,4 @@
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { needs } from "@amqp/harness/platform.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { fill, type Opened, open, Pulled, sleep, text, until } from "./harness.ts";

@@ -1,6 +1,6 @@
 // Which bucket may adopt a stream without a recorded owner.
 
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { Requests, unguarded } from "@amqp/jetstream/internal";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { expect, it, onTestFinished, vi } from "vitest";

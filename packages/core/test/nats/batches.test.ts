@@ -1,5 +1,5 @@
 import { fake } from "@amqp/harness/fake.ts";
-import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats/server.ts";
 import { Code } from "@amqp/jetstream";
 import type { Topology } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,4 @@
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { BootError } from "@amqp/util";
 import { afterEach, describe, expect, it } from "vitest";
 import { open } from "./harness.ts";

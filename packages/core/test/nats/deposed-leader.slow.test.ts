@@ -2,7 +2,7 @@
 // beside its successor. Either answer can come first: the test repeats reads, and passes on the answer that does most
 // harm.
 
-import { type ClusterServer, NatsCluster } from "@amqp/harness/nats-cluster.ts";
+import { type ClusterServer, NatsCluster } from "@amqp/harness/nats/cluster.ts";
 import { type RequestConnection, RollbackGuard, unguarded } from "@amqp/jetstream/internal";
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";

@@ -1,6 +1,6 @@
 // Each reader that uses direct gets, beside a mirror that has kept deleted messages and lacks others.
 
-import { startBehindLeaf } from "@amqp/harness/leaf.ts";
+import { startBehindLeaf } from "@amqp/harness/nats/leaf.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { Browser, clientRequests, Snapshots, StreamRequests } from "@amqp/jetstream/internal";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";

@@ -1,5 +1,5 @@
 import { checkLogged } from "@amqp/harness/fake.ts";
-import type { NatsServer } from "@amqp/harness/nats-server.ts";
+import type { NatsServer } from "@amqp/harness/nats/server.ts";
 import { until } from "@amqp/harness/patience.ts";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Log } from "../../src/logger.ts";

@@ -1,6 +1,6 @@
 // The links stay whole here, so that no leader moves by chance.
 
-import { NatsCluster } from "@amqp/harness/nats-cluster.ts";
+import { NatsCluster } from "@amqp/harness/nats/cluster.ts";
 import { PATIENCE } from "@amqp/harness/patience.ts";
 import { clientRequests } from "@amqp/jetstream/internal";
 import { forEachConcurrently } from "@amqp/util";

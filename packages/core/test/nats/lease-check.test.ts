@@ -1,6 +1,6 @@
 /** A change of a cursor leaves for NATS while it is permitted, or not at all. */
 
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { afterEach, expect, it } from "vitest";
 import type { NatsJetStream } from "../../src/nats/jetstream.ts";
 import { type Opened, open } from "./harness.ts";

@@ -1,4 +1,4 @@
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { ownTime } from "@amqp/harness/own-time.ts";
 import { needs } from "@amqp/harness/platform.ts";
 import { afterEach, describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { ownTime } from "@amqp/harness/own-time.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bytes, fill, NONE, type Opened, Outcomes, open, Pulled, sleep, text, until } from "./harness.ts";

@@ -1,5 +1,5 @@
 import { quietLog } from "@amqp/harness/fake.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { Requests, RollbackGuard, readSequence, StreamRequests, unguarded } from "@amqp/jetstream/internal";
 import { jetstreamManager } from "@nats-io/jetstream";
 import fc from "fast-check";

@@ -1,6 +1,6 @@
 // The pull requests that a real server gets while keys with an id pour into the stream.
 import { setTimeout as sleep } from "node:timers/promises";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { connect } from "@nats-io/transport-node";
 import { expect, onTestFinished, test } from "vitest";
 import { exchangeSpec, openRig, publish, queueSpec, Taker } from "../rig.ts";

@@ -4,7 +4,7 @@
  */
 
 import { quietLog } from "@amqp/harness/fake.ts";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { openBucket, type Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator";

@@ -3,7 +3,7 @@
  * or comes to want between any two steps is still there.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

@@ -1,4 +1,4 @@
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import fc from "fast-check";

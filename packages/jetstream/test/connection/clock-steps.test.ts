@@ -1,4 +1,4 @@
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { sharedBy } from "../../src/connection/connection.ts";
 

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { expect, it, onTestFinished } from "vitest";
 import { ignoreLateErrors } from "../../src/connection/late-errors.ts";
 

@@ -1,4 +1,4 @@
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { hasSpareSubscriptions } from "../../src/connection/subscription-limit.ts";

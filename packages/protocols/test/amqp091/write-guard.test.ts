@@ -1,6 +1,6 @@
 // What a turn hands out and what leaves at its end, in a process that stands still in between.
 import { encodeShortstr, methodFrame } from "@amqp/codec";
-import { standStill } from "@amqp/harness/still.ts";
+import { standStill } from "@amqp/harness/faults/still.ts";
 import { describe, expect, it } from "vitest";
 import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
 import { HANDSHAKE, Peer, quietVerbs } from "./rig.ts";

@@ -1,5 +1,5 @@
 import { quietLog } from "@amqp/harness/fake.ts";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { ownTime } from "@amqp/harness/own-time.ts";
 import { openBucket } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/transport-node";

@@ -1,5 +1,5 @@
 import { fake, quietLog } from "@amqp/harness/fake.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { Health } from "../../../core/src/host/health.ts";

@@ -1,7 +1,7 @@
 // Which writes wait for the sync of their stream, and what a failed sync means for them.
 import { encodeProperties } from "@amqp/codec";
 import { encodeMessage, Message } from "@amqp/codec10";
-import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats/server.ts";
 import { backgroundFailures } from "@amqp/jetstream/util";
 import { openBucket } from "@amqp/topology";
 import fc from "fast-check";

@@ -1,6 +1,6 @@
 // AutoDeleteOnIdle in whole gateways, with an idle limit of a few seconds and sweeps on demand.
 import { setTimeout as sleep } from "node:timers/promises";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { openBusGateway } from "@amqp/harness/servicebus/bus-gateway.ts";
 import { connect } from "@amqp/harness/servicebus/namespace.ts";
 import { expect, it, onTestFinished, vi } from "vitest";

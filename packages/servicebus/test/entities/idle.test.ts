@@ -2,7 +2,7 @@
 
 import type { Link } from "@amqp/engine10";
 import { fake, quietLog } from "@amqp/harness/fake.ts";
-import { type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { releaseAll } from "@amqp/harness/owned.ts";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";

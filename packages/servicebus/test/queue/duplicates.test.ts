@@ -2,7 +2,7 @@
 
 import { encodeMessage, fields, Message } from "@amqp/codec10";
 import { fake } from "@amqp/harness/fake.ts";
-import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats/server.ts";
 import type { Msg, NatsConnection } from "@nats-io/nats-core";
 import { beforeAll, expect, it } from "vitest";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";

@@ -1,6 +1,6 @@
 // What calls ask of NATS when a queue has many sessions and deferred messages.
 import { encodeMessage, Message } from "@amqp/codec10";
-import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats/server.ts";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { Lines } from "../../../core/test/nats/harness.ts";
 import { readOptions } from "../../src/descriptions/description.ts";

@@ -1,6 +1,6 @@
 // One disposition can settle thousands of messages, and the requests of other clients wait behind its writes.
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
-import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats/server.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Lines, until } from "../../../core/test/nats/harness.ts";
 import { readOptions } from "../../src/descriptions/description.ts";

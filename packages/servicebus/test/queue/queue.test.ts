@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage, Message, type Outcome } from "@amqp/codec10";
 import { fake } from "@amqp/harness/fake.ts";
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { needs } from "@amqp/harness/platform.ts";
 import type { Delivery } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";

@@ -1,6 +1,6 @@
 // Messages of a queue that are deleted together, while it is handed out, handed back and deferred in any order.
 
-import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats-server.ts";
+import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import fc from "fast-check";

@@ -2,7 +2,7 @@
 // nats-server.
 
 import { quietLog } from "@amqp/harness/fake.ts";
-import { startNats } from "@amqp/harness/nats-server.ts";
+import { startNats } from "@amqp/harness/nats/server.ts";
 import { type Delivery, Fetch } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";

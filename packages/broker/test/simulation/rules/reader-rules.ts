@@ -1,0 +1,229 @@
+// One order of events for each rule of the reader (docs/contributors/design/reader.md). A name begins with its fault in
+// planted.ts.
+import { deepStrictEqual, ok } from "node:assert";
+import "./allowance-laws.ts";
+import type { Received } from "../client.ts";
+import { prepare } from "../prepare.ts";
+import { EXCHANGE, type Site } from "../site.ts";
+import { setLimit } from "../source.ts";
+import { random, sleep, until } from "../time.ts";
+
+const stored = ({ nats }: Site) => nats.messages.filter(({ subject }) => !subject.includes("$")).length;
+
+/** The follower consumes from its queue among other traffic, until its lane has filters. */
+async function filterLane(keys: readonly string[] = []) {
+  setLimit("reader/lane.ts FILTER_COST_MESSAGES", 4);
+  const { site, client } = await prepare();
+  for (const key of keys) await client.bind("work", key);
+  const received: string[] = [];
+  await client.consume("work", 1_000, ({ seen }) => received.push(seen.id));
+  for (let round = 0; round < 12; round++) for (const queue of ["unread", "work"]) await client.publish("", queue);
+  ok(
+    await until(
+      () => received.length === 12 && [...site.nats.cursors].some(({ spec }) => spec.filters[0] !== ">"),
+      500,
+    ),
+    "no filters",
+  );
+  return { site, client, received };
+}
+
+export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
+  "filter-outdated: a lane with filters misses no message of a new binding": async () => {
+    const { client, received } = await filterLane();
+    await client.bind("work", "new");
+    const ids = [(await client.publish(EXCHANGE, "new")).id, (await client.publish("", "work")).id];
+    await sleep(3_000);
+    deepStrictEqual(received.slice(12), ids);
+  },
+
+  "a lane with too many filters reads whole exchanges, and so no checkpoints": async () => {
+    setLimit("reader/stream-reader.ts MAX_LANE_FILTERS", 2);
+    const { site, client, received } = await filterLane(["one", "other"]);
+    const filters = [...site.nats.cursors].flatMap(({ spec }) => spec.filters).filter((filter) => filter !== ">");
+    deepStrictEqual(
+      filters.map((filter) => /^amqp\.[^.]+\.>$/.test(filter)),
+      [true, true],
+    );
+    await client.publish(EXCHANGE, "unbound");
+    const { id } = await client.publish(EXCHANGE, "one");
+    await sleep(3_000);
+    deepStrictEqual(received.slice(12), [id]);
+  },
+
+  "filter-joined: a queue that joins a lane gets the messages that its filters have left out": async () => {
+    const { client, received } = await filterLane();
+    await client.consume("unread", 1_000, ({ seen }) => received.push(seen.id));
+    await sleep(3_000);
+    deepStrictEqual(received.length, 24);
+  },
+
+  "binding-unannounced: an owner that hears of a binding late still gets the messages that were routed by it":
+    async () => {
+      const { site, client, connect } = await prepare();
+      const received: string[] = [];
+      await client.consume("work", 10, ({ seen }) => received.push(seen.id));
+      // A first delivery waits for a checkpoint.
+      await client.publish("", "work");
+      await sleep(1_000);
+      received.length = 0;
+      client.gateway.link.publishing.holdBack(500);
+      const binding = connect().bind("work", "new");
+      const isOpen = () =>
+        [...site.nats.entries].filter(
+          ([key, { value = [] }]) => key.startsWith("b.work.") && !`${Buffer.from(value)}`.includes("until"),
+        ).length === 2;
+      ok(await until(isOpen, 5_000));
+      const { id } = await connect().publish(EXCHANGE, "new");
+      await binding;
+      await sleep(1_000);
+      deepStrictEqual(received, [id]);
+    },
+
+  "doubt-displaces: acknowledgements that an owner's crash has lost push out no held message": async () => {
+    setLimit("state/queue-state.ts MAX_SMALL_QUEUE_MESSAGES", 1);
+    setLimit("state/pull-policy.ts REMOVAL_BATCH", 1);
+    const { site, follower, handle, remaining } = await prepare({ policy: { maxLength: 2 } });
+    await handle("h");
+    site.nats.loses = (subject) => subject.includes("$pos");
+    await handle("aaaa");
+    follower.kill();
+    site.nats.loses = () => false;
+    await sleep(10_000);
+    ok((await remaining()).startsWith("0!"));
+  },
+
+  "full-blocks: a stream that refuses checkpoints delivers, and a crash then flags every delivery": async () => {
+    const { site, follower, client, handle, remaining } = await prepare();
+    setLimit("reader/allowance.ts MAX_AHEAD", 1);
+    await handle("---");
+    site.nats.isFull = true;
+    for (const _ of "abc") await client.get("work");
+    follower.kill();
+    deepStrictEqual(await remaining(), "0! 1! 2!");
+  },
+
+  "word-ignored: a stream that refuses checkpoints is trimmed on the owner's word": async () => {
+    const { site, client, handle } = await prepare();
+    await client.delete("unread");
+    await handle("---");
+    site.nats.isFull = true;
+    await client.consume("work", 10, (message) => client.settle(message, "ack"));
+    ok(await until(() => stored(site) === 0, 20_000));
+  },
+
+  "backlog-flagged: a gateway's crash flags its deliveries, and not the whole backlog": async () => {
+    setLimit("reader/allowance.ts MIN_AHEAD", 4);
+    const { follower, client, handle, remaining } = await prepare();
+    await handle("------");
+    await client.get("work");
+    follower.kill();
+    deepStrictEqual(await remaining(), "0! 1! 2! 3! 4 5");
+  },
+
+  "allowance-exceeded: a new owner delivers no more than the stored checkpoint allows": async () => {
+    const { site, handle, restartAll, connect, remaining } = await prepare();
+    await handle("a-");
+    await restartAll();
+    await site.start();
+    const holder = connect();
+    await holder.get("work");
+    holder.gateway.kill();
+    deepStrictEqual(await remaining(), "1!");
+  },
+
+  "end-unreached: a count does not wait for last messages that were deleted before the reader saw them": async () => {
+    const { site, client, handle } = await prepare();
+    await handle("-");
+    await client.publish(EXCHANGE, "unbound");
+    site.nats.remove(({ subject }) => subject.endsWith("unbound"), false);
+    deepStrictEqual(await client.count("work"), 1);
+  },
+
+  "trimmed-returns: a new owner ignores what a lagging server still has of the trimmed messages": async () => {
+    const { site, follower, client, handle, remaining } = await prepare({}, { servers: 3 });
+    await client.delete("unread");
+    await handle("aa");
+    for (const server of site.nats.servers) void site.nats.lag(server, 60_000);
+    await follower.stop();
+    ok(await until(() => site.nats.messages.length === 0, 30_000));
+    deepStrictEqual(await remaining(), "");
+  },
+
+  "late-checkpoint: a former owner's late checkpoint undoes no acknowledgement": async () => {
+    const { site, follower, client, handle, remaining } = await prepare();
+    await handle("a");
+    await client.count("work");
+    const early = site.nats.messages.filter(({ subject }) => subject.endsWith("$pos.work")).slice(0, 1);
+    deepStrictEqual(early.length, 1);
+    await handle("a");
+    await follower.stop();
+    await sleep(3_000);
+    site.nats.store(early);
+    // The compaction has its turn.
+    await sleep(random.pick([0, 90_000]));
+    deepStrictEqual(await remaining(), "");
+  },
+
+  "cut-vouches: a checkpoint that was cut short confirms no acknowledgement": async () => {
+    setLimit("storage/checkpoints.ts MAX_BYTES", 105);
+    const { client, handle, restartAll, remaining } = await prepare();
+    await handle("ha".repeat(8));
+    await client.count("work");
+    await restartAll();
+    deepStrictEqual(await remaining(), "0! 2! 4! 6! 8! 10! 12! 14!");
+  },
+
+  "record-removed: a transaction's record stays until a stored checkpoint has passed it": async () => {
+    const { site, follower, client, handle, remaining } = await prepare();
+    await handle("h");
+    site.nats.loses = (subject) => subject.includes("$pos");
+    await client.move([...client.held][0] as Received, "unread");
+    await client.consume("work", 1, () => undefined);
+    await sleep(90_000);
+    follower.kill();
+    site.nats.loses = () => false;
+    deepStrictEqual(await remaining(), "");
+  },
+
+  "rollback-trims: the messages of a queue whose record a rollback has lost stay for a while": async () => {
+    const { site, handle } = await prepare();
+    await handle("--");
+    for (const gateway of site.gateways) await gateway.stop();
+    for (const key of site.nats.entries.keys()) if (/^[qb]\./.test(key)) site.nats.entries.delete(key);
+    site.settings = { flaggedUpTo: site.nats.last };
+    await site.start();
+    await sleep(60_000);
+    deepStrictEqual(stored(site), 2);
+  },
+
+  "level-unknown: a priority level whose contents are unknown blocks the lower ones": async () => {
+    setLimit("reader/lane.ts WINDOW_BYTES", 1);
+    const { client, handle } = await prepare({ policy: { maxPriority: 1 } });
+    await client.publish("", "work", 1);
+    await handle("-".repeat(100));
+    await client.publish("", "work", 1);
+    const keys: string[] = [];
+    await client.consume("work", 200, ({ seen }) => keys.push(seen.routingKey));
+    await sleep(5_000);
+    deepStrictEqual(keys.slice(0, 3), ["work", "work", "key"]);
+  },
+
+  "mode-first: a conversion to the reader stores what only the consumer knew": async () => {
+    const { site, handle, restartAll, remaining } = await prepare({}, { replicatesClassicQueues: true });
+    await handle("haha-");
+    site.settings = {};
+    await restartAll();
+    ok(await until(() => site.nats.consumers.size === 0, 10_000));
+    deepStrictEqual(await remaining(), "0! 2! 4");
+  },
+
+  "range-lost: settled messages between two others stay settled through a second restart": async () => {
+    const { handle, restartAll, remaining } = await prepare();
+    await handle("hah");
+    for (const _ of "ab") {
+      await restartAll();
+      deepStrictEqual(await remaining(), "0! 2!");
+    }
+  },
+};
