@@ -14,6 +14,15 @@ export interface PluginRow {
   readonly advice?: string;
 }
 
+/**
+ * Two `reason`s of the management API that begin as RabbitMQ's do. Nothing else in the response identifies them, and
+ * `rabbitmqctl` must recognise them, so they are a wire format.
+ */
+export const REASONS = {
+  notFound: "Not Found",
+  notManagementUser: "Not management user: the tag management is missing",
+} as const;
+
 export const CLUSTER_REMEDY =
   "give all gateways the same NATS_URL, as deploy/production does (docs/users/from-rabbitmq.md#move-a-cluster), or set AMQP_SINGLE_NODE=1 if this is the only node";
 

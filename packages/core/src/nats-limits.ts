@@ -1,6 +1,6 @@
 import { limitIn } from "@amqp/jetstream/internal";
 import { isJetStreamFailure } from "./ports/jetstream.ts";
-import { type Refusal, refuse } from "./refusals.ts";
+import { OUTCOME_UNKNOWN, type Refusal, refuse } from "./refusals.ts";
 import { PauseWatch } from "./util/pause-watch.ts";
 
 export { limitIn } from "@amqp/jetstream/internal";
@@ -10,7 +10,7 @@ export function toRefusal(error: unknown): Refusal {
   const limit = error instanceof Error ? limitIn(error.message) : undefined;
   if (limit !== undefined) return refuse("jetstream-limit", { text: limit });
   if (!isJetStreamFailure(error)) return refuse("bug");
-  const cause = PauseWatch.recent() ?? "JetStream did not answer";
-  const text = `${cause}; the outcome of the last command is unknown: connect again and repeat it`;
-  return { ...refuse("jetstream-silent"), text };
+  const refusal = refuse("jetstream-silent");
+  const pause = PauseWatch.recent();
+  return pause === undefined ? refusal : { ...refusal, text: `${pause}; ${OUTCOME_UNKNOWN}` };
 }

@@ -9,6 +9,7 @@ import {
   type RefusalName,
   type RefusalRow,
   refuse,
+  textIn,
 } from "../../core/src/refusals.ts";
 import { toCloseReason } from "../src/amqp091/reply.ts";
 
@@ -26,6 +27,10 @@ const detail: fc.Arbitrary<Detail> = fc.record({
 });
 
 describe.each(ROWS)("the refusal %s", (name, row) => {
+  it("names the client's virtual host in place of the placeholder", () => {
+    expect(textIn(refuse(name), "shop")).toBe(refuse(name).text.replace("'/'", "'shop'"));
+  });
+
   it("fits a short string for every detail, and begins with its code's name", () => {
     const code = Object.entries(ReplyCode).find(([, number]) => number === row.code)?.[0];
     expect(code).toBeDefined();

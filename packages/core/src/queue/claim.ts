@@ -163,7 +163,7 @@ export class Claim {
       await this.#leaving;
       const queue = topology.queue(this.#queue.name);
       if (this.#isClosed || queue?.id !== this.#queue.id || !peers.holdsLease)
-        throw new JetStreamUnavailable(`queue '${shownName(this.#queue)}' cannot be read: this gateway has no lease`);
+        throw new JetStreamUnavailable("this gateway has no lease");
       const { self } = peers;
       if (this.owner !== undefined) return self;
       if (queue.exclusive !== null) {

@@ -61,16 +61,19 @@ export class JetStreamError extends Error implements JetStreamFailure {
   readonly timeout: boolean;
   /** The servers are electing a leader. */
   readonly isElecting: boolean;
+  /** The server's own words, if JetStream's API has answered with an error. */
+  readonly description: string | undefined;
 
   constructor(
     message: string,
-    details: { readonly code: number; readonly timeout: boolean; readonly cause?: unknown },
+    details: JetStreamFailure & { readonly cause?: unknown; readonly description?: string },
   ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     // A replica repeats a call that failed with a BusError on the leader.
     this.name = limitIn(message) === undefined ? "BusError" : "LimitReached";
     this.code = details.code;
     this.timeout = details.timeout;
+    this.description = details.description;
     this.isElecting = details.code === Code.clusterNotAvailable || details.code === Code.clusterNoLeader;
   }
 }

@@ -12,6 +12,7 @@ import type { RequestOptions } from "../connection/reply-inbox.ts";
 import type { StreamInfo } from "./answers.ts";
 import { ATTEMPTS_BESIDE_MIRROR, type DirectAnswer, type DirectMessage, getDirect } from "./direct.ts";
 import { Code } from "./errors.ts";
+import { TOO_LARGE_FOR_NATS } from "./limits.ts";
 
 const STREAM_READ = /^(\$JS\.(?:([^.]+)\.)?API)\.STREAM\.(MSG\.GET|INFO)\.([^.]+)$/;
 /** An upper bound for one entry in a list of subjects: the longest escaped exchange and routing key, and a count. */
@@ -137,5 +138,5 @@ async function listSubjects(read: StreamRead, request: { readonly offset?: numbe
 }
 
 function refusal(kind: "request" | "reply"): string {
-  return JSON.stringify({ error: { code: Code.tooLarge, description: `the ${kind} is too large for NATS` } });
+  return JSON.stringify({ error: { code: Code.tooLarge, description: `the ${kind} ${TOO_LARGE_FOR_NATS}` } });
 }

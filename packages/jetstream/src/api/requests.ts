@@ -336,8 +336,6 @@ function readReply<T>(what: string, reply: ApiReply): T {
   if (what.startsWith("STREAM.INFO.") && !isFromStreamLeader(reply))
     throw new JetStreamError(`${what}: the stream has no leader`, { code: Code.clusterNoLeader, timeout: false });
   if (reply.error === undefined) return reply as T;
-  throw new JetStreamError(`${what}: ${reply.error.description ?? "refused"}`, {
-    code: reply.error.err_code ?? reply.error.code,
-    timeout: false,
-  });
+  const { description = "refused", err_code: code = reply.error.code } = reply.error;
+  throw new JetStreamError(`${what}: ${description}`, { code, timeout: false, description });
 }

@@ -24,6 +24,6 @@ export async function readWriteError(
   const verb = `STREAM.MSG.DELETE.${stream}`;
   const answer = await requests.write(verb, NO_MESSAGE, { timeout: timeoutMs }).catch((error: unknown) => error);
   if (!(answer instanceof JetStreamError) || answer.code !== Code.messageDeleteFailed) return undefined;
-  const reason = answer.message.replace(`${verb}: `, "");
+  const reason = answer.description ?? answer.message;
   return isGone(answer.code, reason) || OTHER_REFUSALS.test(reason) ? undefined : reason;
 }

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
+import { REASONS } from "@amqp/admin/rabbitmq-plugins";
 
 // An import would also load the WebSocket client of Node.js, which doubles the time of a command.
 const { request } = process.getBuiltinModule("node:http");
@@ -54,7 +55,8 @@ export async function call<T = Row>(route: string, body?: object, headers: Recor
   const answer = JSON.parse((await text(response)) || "{}");
   if (notes !== undefined) console.error(`note: ${notes}`);
   if (statusCode < 300) return answer;
-  const reason = answer.reason === "Not Found" ? `${decodeURIComponent(path ?? "")} does not exist` : answer.reason;
+  const reason =
+    answer.reason === REASONS.notFound ? `${decodeURIComponent(path ?? "")} does not exist` : answer.reason;
   throw new CommandError(EXIT.unavailable, reason, statusCode);
 }
 

@@ -1,6 +1,7 @@
 /** The commands that change the broker, and the export of its definitions. */
 import { readFileSync } from "node:fs";
 import { isatty } from "node:tty";
+import { REASONS } from "@amqp/admin/rabbitmq-plugins";
 import { warn } from "../output.ts";
 import { writePrivateFile } from "../private-file.ts";
 import { at, CommandError, call, callIfFound, EXIT, ifMissing, type Row } from "./api.ts";
@@ -126,7 +127,7 @@ async function authenticate(_: Options, user: string, password: string = readPas
   await call("GET whoami", undefined, { authorization }).catch((error: CommandError) => {
     if (error.status !== 401) throw error;
     // The API says this only after a right password.
-    if (!error.message.startsWith("Not management user"))
+    if (error.message !== REASONS.notManagementUser)
       throw new CommandError(EXIT.data, `failed to authenticate user "${user}"`);
   });
   return "Success";

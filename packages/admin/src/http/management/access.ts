@@ -1,4 +1,5 @@
 /** The access rules that routes name, in terms of RabbitMQ's user tags. Only stored users have tags. */
+import { REASONS } from "../../rabbitmq-plugins.ts";
 import { Failure, forbidden } from "./answer.ts";
 import type { Api, ApiRequest } from "./request.ts";
 import type { Session } from "./sessions.ts";
@@ -44,8 +45,7 @@ export function denialOf({ tags, denial }: Access, asker: Asker, api: Api): stri
 
 /** Returns the session in which the route runs. @throws Failure */
 export function authorize(access: Access, asker: Asker, api: Api): Session {
-  if (hasAny(asker.session, TAGS) === false)
-    throw new Failure(401, "not_authorised", "Not management user: the tag management is missing");
+  if (hasAny(asker.session, TAGS) === false) throw new Failure(401, "not_authorised", REASONS.notManagementUser);
   const denial = denialOf(access, asker, api);
   if (denial !== undefined) throw forbidden(denial);
   return hasAny(asker.session, access.elevated) ? asker.session.unrestricted : asker.session;

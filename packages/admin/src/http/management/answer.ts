@@ -3,6 +3,7 @@
  * `reason`.
  */
 import { isRefusal, type Refusal } from "@amqp/core/ports";
+import { REASONS } from "../../rabbitmq-plugins.ts";
 
 export interface Answer {
   /** Further fields of the request's audit line. */
@@ -54,7 +55,7 @@ export class MethodNotAllowed extends Failure {
   }
 }
 
-export function notFound(reason = "Not Found"): Failure {
+export function notFound(reason: string = REASONS.notFound): Failure {
   return new Failure(404, "Object Not Found", reason);
 }
 

@@ -246,8 +246,7 @@ export class OwnerClient {
     const cause = this.#failure;
     const silence = this.#context.peers.holdsLease ? "its owner does not answer" : "this gateway has no lease";
     const reason = cause instanceof Error ? cause.message : silence;
-    const prefix = `queue '${shownName(this.#queue)}' cannot be read: `;
-    return new JetStreamUnavailable(reason.startsWith(prefix) ? reason : prefix + reason, { cause });
+    return new JetStreamUnavailable(`queue '${shownName(this.#queue)}' cannot be read: ${reason}`, { cause });
   }
 
   #leave(): void {
