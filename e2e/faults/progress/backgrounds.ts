@@ -47,7 +47,12 @@ const retryLoop: Background = {
     const channel = await site.channel();
     const wait = `${queue}-wait`;
     await channel.assertQueue(queue, { deadLetterExchange: "", deadLetterRoutingKey: wait });
-    await channel.assertQueue(wait, { deadLetterExchange: "", deadLetterRoutingKey: queue, messageTtl: 1_000 });
+    await channel.assertQueue(wait, {
+      deadLetterExchange: "amq.direct",
+      deadLetterRoutingKey: queue,
+      messageTtl: 1_000,
+    });
+    await channel.bindQueue(queue, "amq.direct", queue);
     await fill(channel, queue, this.backlog, JOB);
     return () =>
       work(site, queue, PREFETCH, (job, worker) => {

@@ -132,6 +132,15 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     noSlowerThan: "confirm",
     prepare: repeated(onChannel((channel) => channel.bindExchange("amq.fanout", "amq.topic", "same"))),
   },
+  // A retry loop's dead letters pass through this exchange.
+  unbind: {
+    ...ON_BUSY,
+    async prepare(site) {
+      const [channel, key] = [await site.channel(), newName()];
+      await channel.bindQueue(QUIET, "amq.direct", key);
+      return () => channel.unbindQueue(QUIET, "amq.direct", key);
+    },
+  },
   count: { ...ON_BUSY, prepare: onChannel((channel, busy) => channel.checkQueue(busy)) },
   "count over AMQP 1.0": { ...ON_BUSY, prepare: onManagement((busy) => ["GET", `/queues/${busy}`]) },
   get: { ...ON_BUSY, prepare: onChannel((channel, busy) => channel.get(busy, { noAck: true })) },

@@ -16,11 +16,12 @@ export interface Settings {
 export interface Site {
   /** All clients use this gateway. If there are two, the other one is the topology leader. */
   readonly gateway: Gateway;
+  readonly leader: Gateway;
   /** NATS without the distance. */
   readonly natsUrl: string;
   connect(): Promise<ChannelModel>;
   /** Opens a channel on a connection of its own. */
-  channel(): Promise<ConfirmChannel>;
+  channel(through?: Gateway): Promise<ConfirmChannel>;
 }
 
 /** Everything ends with the test. */
@@ -37,10 +38,11 @@ export async function openSite({ profile, distanceMs, gateways, env }: Settings)
   const link = nats && (await startSlowLink(nats.port, 2 * distanceMs));
   const first = await start(link?.url);
   const gateway = gateways === 1 ? first : await start(first.natsUrl);
-  const connect = async (): Promise<ChannelModel> =>
-    (await amqp.connect(gateway.url, { noDelay: true })).on("error", () => undefined);
-  const channel = async (): Promise<ConfirmChannel> => await (await connect()).createConfirmChannel();
-  return { gateway, natsUrl: nats?.url ?? first.natsUrl, connect, channel };
+  const connect = async (through = gateway): Promise<ChannelModel> =>
+    (await amqp.connect(through.url, { noDelay: true })).on("error", () => undefined);
+  const channel = async (through = gateway): Promise<ConfirmChannel> =>
+    await (await connect(through)).createConfirmChannel();
+  return { gateway, leader: first, natsUrl: nats?.url ?? first.natsUrl, connect, channel };
 }
 
 /** Publishes so many jobs, and waits for their confirms. */

@@ -29,12 +29,12 @@ const REPORTED: readonly Row[] = [
   {
     background: "a retry loop",
     settings: { profile: "rabbitmq", distanceMs: 0, gateways: 1 },
-    operations: ["confirm", "confirm over AMQP 1.0", "close"],
+    operations: ["confirm", "confirm over AMQP 1.0", "close", "unbind"],
   },
   {
     background: "a retry loop",
     settings: { profile: "rabbitmq", distanceMs: 0, gateways: 2 },
-    operations: ["repeated bind of exchanges", "repeated bind", "new bind", "declare"],
+    operations: ["repeated bind of exchanges", "repeated bind", "new bind", "declare", "unbind"],
   },
   {
     background: "dead letters into a stream queue",

@@ -37,7 +37,7 @@ export interface QueueContext {
   readonly discards?: DiscardRecorder;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
-  readonly deadLetters: Pick<DeadLetterPublisher, "send" | "owed">;
+  readonly deadLetters: Pick<DeadLetterPublisher, "send">;
   /** Stores a delayed copy of the delivery for its queue, and settles it. */
   readonly retryLater?: (delivery: Delivery, retry: Retry) => Promise<void>;
   readonly profile: Profile;

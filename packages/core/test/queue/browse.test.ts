@@ -1,7 +1,7 @@
 // A browser reads the stream with a cursor of its own, whose messages NATS does not repeat.
 import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
-import type { Fetch, PulledMessage } from "../../src/ports/jetstream.ts";
+import type { PulledMessage, PullSink } from "../../src/ports/jetstream.ts";
 import { QueueBrowser } from "../../src/queue/client/browse.ts";
 import { NO_OPTIONS } from "../leader/context.ts";
 
@@ -16,7 +16,7 @@ it("a browser reads a batch again that has lost a message on its way", async () 
   let lost = [2];
   const openCursor = async (_: readonly string[], above: number) => ({
     close: vi.fn(),
-    openPull: (sink: Fetch<PulledMessage>) => ({
+    openPull: (sink: PullSink) => ({
       drain: async () => undefined,
       request: (count: number) => {
         const arriving = STORED.filter((sequence) => sequence > above && !lost.includes(sequence)).slice(0, count);

@@ -263,7 +263,7 @@ export class Cursor {
       slices: new Slices(),
       log: QUIET,
       codec: { ...silentCodec, expirationOf },
-      deadLetters: { send: async () => true, owed: new Set() },
+      deadLetters: { send: async () => true },
       profile: "hip",
     });
     site.cursors.set(id, this);

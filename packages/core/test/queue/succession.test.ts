@@ -210,7 +210,7 @@ it.for([
     const parts = {
       state,
       topology: { root: "amqp" },
-      deadLetters: { send: async () => isStored, owed: { add: vi.fn(), delete: vi.fn() } },
+      deadLetters: { send: async () => isStored },
       acks: { add },
       hasEnded: vi.fn(),
       changed: vi.fn(),
