@@ -14,13 +14,13 @@ interface Difference {
 
 export const DIFFERENCES = {
   "multiple-on-nothing": {
-    rabbitmq: "406 unknown delivery tag for an ack or nack with multiple=true that matches no delivery",
-    here: "no error",
+    rabbitmq: "answers an ack or nack with multiple=true that matches no delivery with 406 (unknown delivery tag)",
+    here: "ignores it; under the RabbitMQ profile, answers as RabbitMQ does",
     clause: "HIP §3",
   },
   "recover-without-requeue": {
-    rabbitmq: "540 on the connection",
-    here: "requeues, as with requeue=true",
+    rabbitmq: "closes the connection with 540 for basic.recover with requeue=false",
+    here: "requeues, as with requeue=true; under the RabbitMQ profile, closes the channel with 540",
     clause: "HIP §3",
   },
   "recover-async": { rabbitmq: "requeues", here: "540 on the channel, naming basic.recover", clause: "HIP §4" },
@@ -83,33 +83,33 @@ export const DIFFERENCES = {
   },
   "empty-vhost": { rabbitmq: "530 for vhost ''", here: "the same as vhost /", clause: "a choice of this broker" },
   "tune-refusal": {
-    rabbitmq: "closes the socket after some seconds when channel-max or frame-max is too large",
-    here: "530 on the connection before it closes the socket",
+    rabbitmq: "closes the socket after some seconds if the client's channel-max or frame-max is too large",
+    here: "closes the connection with 530 before it closes the socket",
     clause: "a choice of this broker",
   },
   "content-too-large": {
-    rabbitmq: "406 on the channel after the whole body was received",
-    here: "311 on the channel after the whole body; 406 under the RabbitMQ profile",
+    rabbitmq: "closes the channel with 406 after it has received the whole body",
+    here: "does the same with 311, or with 406 under the RabbitMQ profile",
     clause: "HIP Security Considerations",
   },
   "large-properties": {
     rabbitmq: "accepts properties up to the size of a frame",
-    here: "311 on the channel above 48,750 octets, or 131,052 under the RabbitMQ profile",
+    here: "closes the channel with 311 above 48,750 bytes, or above 131,052 bytes under the RabbitMQ profile",
     clause: "HIP §2.2: properties are stored in a NATS header, and NATS allows 64 KiB of headers",
   },
   "syntax-errors": {
-    rabbitmq: "501 for arguments that cannot be decoded; closes the socket for unknown methods and field types",
-    here: "502 for such arguments, 503 for such methods",
+    rabbitmq: "answers undecodable arguments with 501, and closes the socket for an unknown method or field type",
+    here: "answers such arguments with 502, and an unknown method with 503",
     clause: "AMQP 0-9-1, reply codes syntax-error and command-invalid",
   },
   "small-frames": {
-    rabbitmq: "frame-max is 8192 at least",
-    here: "it is 4096 at least",
+    rabbitmq: "requires a frame-max of at least 8192",
+    here: "requires a frame-max of at least 4096",
     clause: "AMQP 4.2.3: frame-min-size is 4096",
   },
   "malformed-properties": {
-    rabbitmq: "541 on the connection, or none",
-    here: "502 on the connection",
+    rabbitmq: "closes the connection with 541, or reports no error",
+    here: "closes the connection with 502",
     clause: "AMQP 4.2.6.1",
   },
   "foreign-header": {
