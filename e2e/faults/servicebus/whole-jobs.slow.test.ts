@@ -7,11 +7,12 @@ import { type CreateQueueOptions, ServiceBusAdministrationClient } from "@azure/
 import amqplib, { type ConsumeMessage, type SocketOptions } from "amqplib";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/gateways/booted.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { NatsTap } from "../../harness/nats/tap.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
-import { tokenFor } from "../../harness/servicebus/entity-file.ts";
+import { entityFile, tokenFor } from "../../harness/servicebus/entity-file.ts";
 import {
   connect,
   connectionString,
@@ -21,6 +22,8 @@ import {
   startNamespace,
 } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
+
+type Running = Pick<BootedGateway, "port" | "stop">;
 
 const SESSION_FILTER = "com.microsoft:session-filter";
 const ACCEPTED = { type: "accepted" } as const;
@@ -33,7 +36,7 @@ beforeAll(async () => {
   other = await startNamespace([], { env: { AMQP_PROFILE: "rabbitmq" } });
 });
 
-const clientOf = ({ port }: BootedGateway) => connect(connectionString(port));
+const clientOf = ({ port }: Running) => connect(connectionString(port));
 /** By default it would wait for longer than any test, so each test also shows that the stop ends with the job. */
 const startStopping = (timeout = "900") =>
   startNamespace([], { env: { NATS_URL: other.natsUrl, AMQP_SHUTDOWN_TIMEOUT: timeout } });
@@ -47,7 +50,7 @@ async function queueWith(bodies: readonly string[], options: CreateQueueOptions 
   return name;
 }
 
-async function dotNet({ port }: BootedGateway, tokenSeconds?: number) {
+async function dotNet({ port }: Running, tokenSeconds?: number) {
   const properties = fields({ "user-agent": "azsdk-net-Messaging.ServiceBus/7.21.0" });
   const client = await Transactor.connect(port, putToken(port, undefined, tokenSeconds), { properties });
   onTestFinished(() => client.destroy());
@@ -55,7 +58,7 @@ async function dotNet({ port }: BootedGateway, tokenSeconds?: number) {
 }
 
 /** Starts a stop, and resolves to its end after checking that it lasts. */
-async function expectWaiting(gateway: BootedGateway) {
+async function expectWaiting(gateway: Running) {
   const stopped = gateway.stop();
   expect(await Promise.race([stopped.then(() => "stopped"), sleep(JOB_MS, "waiting")])).toBe("waiting");
   return { stopped };
@@ -237,6 +240,21 @@ it("the last gateway keeps a sender open for the jobs of its address", async () 
   const { stopped } = await expectWaiting(gateway);
   await sender.sendMessages({ body: "result" });
   await receiver.completeMessage(message);
+  await stopped;
+});
+
+it("a worker of the last gateway does not take the other worker for its successor", async () => {
+  const env = { AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "jobs" }]), AMQP_SHUTDOWN_TIMEOUT: "900" };
+  const gateway = await startGateway({ env, args: ["--workers=2"] });
+  onTestFinished(() => gateway.crash().then(gateway.stop));
+  const client = await dotNet(gateway);
+  await clientOf(gateway).createSender("jobs").sendMessages({ body: "job" });
+  const taken = await client.take(await client.receiver("jobs", 1, true));
+  // Some of these connections reach the worker that has the job.
+  const senders = await Promise.all(Array.from({ length: 24 }, async () => (await dotNet(gateway)).sender("jobs")));
+  const { stopped } = await expectWaiting(gateway);
+  expect(senders.filter(({ detached }) => !detached).length).toBeGreaterThan(0);
+  await client.settle(taken, undefined, ACCEPTED);
   await stopped;
 });
 
