@@ -163,7 +163,14 @@ function launch(options: GatewayOptions, dataDir: string): Launch {
   const [program, ...first] = options.program ?? [process.execPath, BIN];
   const child = spawn(program, [...first, ...flags], {
     // Gateways trust only the CAs that their test names. Loading a machine's bundle takes a tenth of a start.
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, LOG_LEVEL: "debug", ...options.env },
+    // A gateway would warn that AMQP_TEST_PORTS is a misspelled setting.
+    env: {
+      ...process.env,
+      NODE_EXTRA_CA_CERTS: undefined,
+      AMQP_TEST_PORTS: undefined,
+      LOG_LEVEL: "debug",
+      ...options.env,
+    },
     stdio: ["ignore", "pipe", "pipe"],
   });
   own(child);
