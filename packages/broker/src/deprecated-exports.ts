@@ -30,8 +30,6 @@ export {
   /** @deprecated Internal to the gateway. */
   type ChannelReport,
   /** @deprecated Internal to the gateway. */
-  type Client,
-  /** @deprecated Internal to the gateway. */
   type CommitOutcome,
   /** @deprecated Internal to the gateway. */
   type ConnectionDescription,
@@ -245,8 +243,6 @@ export {
   type Transport,
   /** @deprecated Internal to the gateway. */
   UNCONFIRMED_OCTETS,
-  /** @deprecated Internal to the gateway. */
-  type UserRights,
   /** @deprecated Internal to the gateway. */
   type Users,
   /** @deprecated Internal to the gateway. */

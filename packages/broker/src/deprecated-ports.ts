@@ -1,15 +1,29 @@
 /**
- * The released forms of three ports. Members that were optional in a release stay so here, so that users' mocks
+ * The released forms of five ports. Members that were optional in a release stay so here, so that users' mocks
  * compile.
  */
-import type { Inspector as CompleteInspector, VirtualHost as CompleteVirtualHost } from "@amqp/core/ports";
+import type {
+  Caller,
+  Client as CompleteClient,
+  Inspector as CompleteInspector,
+  UserRights as CompleteUserRights,
+  VirtualHost as CompleteVirtualHost,
+  DescribedConnection,
+  Traffic,
+} from "@amqp/core/ports";
 import type { Services as CompleteServices } from "@amqp/protocols";
 
 export type {
   /** @deprecated Internal to the gateway. */
+  Caller,
+  /** @deprecated Internal to the gateway. */
+  CompleteClient,
+  /** @deprecated Internal to the gateway. */
   CompleteInspector,
   /** @deprecated Internal to the gateway. */
   CompleteServices,
+  /** @deprecated Internal to the gateway. */
+  CompleteUserRights,
   /** @deprecated Internal to the gateway. */
   CompleteVirtualHost,
 };
@@ -19,6 +33,20 @@ export type {
  * @deprecated Internal to the gateway.
  */
 export type WithOptional<T, K extends keyof T> = Omit<T, K> & Partial<Pick<T, K>>;
+
+/**
+ * The owner of exclusive queues and subscriptions: one client connection.
+ * @deprecated Internal to the gateway.
+ */
+export interface Client extends Caller {
+  readonly traffic?: Traffic | undefined;
+}
+
+/**
+ * The rights of a connection's user, where the gateway enforces them.
+ * @deprecated Internal to the gateway.
+ */
+export interface UserRights extends WithOptional<CompleteUserRights, "filterReadable"> {}
 
 /**
  * The reports on a virtual host.
@@ -59,7 +87,7 @@ export interface Services extends WithOptional<CompleteServices, "charge" | "tok
  */
 export interface VirtualHost
   extends WithOptional<
-    Omit<CompleteVirtualHost, "inspector">,
+    Omit<CompleteVirtualHost, "inspector" | "openClient" | "rights">,
     | "changeExchangeBinding"
     | "changeOutlet"
     | "changeSettings"
@@ -79,4 +107,6 @@ export interface VirtualHost
     | "settings"
   > {
   readonly inspector: Inspector;
+  readonly rights?: UserRights;
+  openClient(connection?: DescribedConnection): Client;
 }

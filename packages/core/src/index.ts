@@ -2,6 +2,7 @@
 
 export { PROFILE_NAMES, uniqueId } from "./gateways/gateway-lease.ts";
 export { TenantLeases } from "./gateways/tenant-leases.ts";
+export { streamParts } from "./host/gateway-options.ts";
 export { Health, JetStreamListeners } from "./host/health.ts";
 export { LocalVirtualHost, type LocalVirtualHostOptions } from "./host/local-virtual-host.ts";
 export { Clients } from "./monitoring/clients.ts";
@@ -13,11 +14,7 @@ export { checkSettingsChange, isPlacementKey } from "./policies/changes.ts";
 export { overruledSettings } from "./policies/effective.ts";
 export { allMatches, compilePattern, firstMatch, PatternTooSlow, runInTime } from "./policies/patterns.ts";
 export { QueueTraffic } from "./queue/client/traffic.ts";
-export { SYSTEM_CLOCK } from "./queue/clock.ts";
-export { RenewalPace } from "./queue/renewal-pace.ts";
-export { StreamReader } from "./reader/stream-reader.ts";
 export type { Keep } from "./retention/trim-pace.ts";
 export { isCheckpointSubject } from "./storage/checkpoints.ts";
-export { HeaderScan } from "./storage/header-scan.ts";
 export { withSharedWatch } from "./storage/shared-watch.ts";
 export { rpcScope, TenantJetStream, type TenantScope, toTenantScope, withOwnStream } from "./storage/tenant.ts";

@@ -37,13 +37,13 @@ it.for([
   });
   const due = new DueMessages(
     fake({
-      jetstream: { sideStreams: { ofDelays: () => stream }, isFull: undefined },
+      jetstream: { sideStreams: { ofDelays: () => stream }, isFull: false },
       topology: { queue: () => ({ id: 1 }), root: "amqp" },
       routing: { publishToAll, toRoute: () => ({}), takes: () => true, delay: async () => copy },
       election: { mayWrite: true, requireLease: vi.fn(), leaseCheck: vi.fn() },
       log: { debug: vi.fn() },
       codec: {},
-      discards: undefined,
+      discards: { record: vi.fn() },
     }),
   );
   await due.open();

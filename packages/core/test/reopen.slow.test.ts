@@ -5,6 +5,7 @@ import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { BucketSilent, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { streamParts } from "../src/host/gateway-options.ts";
 import { Health } from "../src/host/health.ts";
 import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
 import { openJetStream } from "../src/nats/jetstream.ts";
@@ -44,6 +45,7 @@ test("a lease that lapsed in an attempt that failed does not close the doors of 
   const options = {
     root: "amqp",
     jetstream: js,
+    ...streamParts(js, log),
     bucket: silent,
     rpc: peers,
     replies: new NatsReplies(publishing, "amqp"),

@@ -4,6 +4,7 @@ import { checkLogged } from "@amqp/harness/fake.ts";
 import { type Bucket, openBucket } from "@amqp/topology";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import type { GatewayRpc } from "../src/gateways/rpc.ts";
+import { streamParts } from "../src/host/gateway-options.ts";
 import { Health } from "../src/host/health.ts";
 import { LocalVirtualHost } from "../src/host/local-virtual-host.ts";
 import type { Log } from "../src/logger.ts";
@@ -62,9 +63,11 @@ export async function openRig(url: string, between: Between = {}): Promise<Rig> 
   });
   const bucket = await openBucket(publishing, { name: "amqp" });
   const rpc = new NatsRpc(publishing, "amqp");
+  const jetstream = between.js?.(js) ?? js;
   const broker = await LocalVirtualHost.open({
     root,
-    jetstream: between.js?.(js) ?? js,
+    jetstream,
+    ...streamParts(jetstream, silent),
     trim: root === "amqp" ? { stream: between.trims?.(js) ?? js, keep: between.keep } : undefined,
     bucket: between.bucket?.(bucket) ?? bucket,
     rpc: between.rpc?.(rpc) ?? rpc,

@@ -98,8 +98,6 @@ export class ServedAccount implements KnownAccount {
     listener.join({
       disconnected: () => tell({ isConnected: false }),
       reconnected: () => tell({ isConnected: true }),
-      full: () => undefined,
-      writable: () => undefined,
     });
   }
 }

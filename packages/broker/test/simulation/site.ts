@@ -2,9 +2,8 @@
 
 import type { Disturbance } from "@amqp/harness/laws/conservation.ts";
 import { emptyHistory, type Fault, type History } from "@amqp/harness/laws/history.ts";
+import { streamParts } from "../../../core/src/host/gateway-options.ts";
 import { newBudgets } from "../../../core/src/host/local-gateway.ts";
-import { StreamReader } from "../../../core/src/reader/stream-reader.ts";
-import { HeaderScan } from "../../../core/src/storage/header-scan.ts";
 import { type TenantScope, toTenantScope } from "../../../core/src/storage/tenant.ts";
 import {
   inNamespace,
@@ -97,8 +96,7 @@ export class Gateway {
       replies,
       usedHeapBytes: () => this.#site.heapMib() * 2 ** 20,
       budgets: newBudgets(),
-      streamReader: new StreamReader(jetstream, log),
-      headerScan: new HeaderScan(jetstream),
+      ...streamParts(jetstream, log),
       // Cast: a partial model; the simulation runs outside vitest, which checks fakes.
       monitored: { add: () => () => undefined } as unknown as VirtualHostOptions["monitored"],
       log,

@@ -21,8 +21,8 @@ export interface HealthListener {
   /** Connections are accepted again after a timeout. */
   serving(): void;
   consumerLeaderChanged(queue: string): void;
-  consumerUpdated?(state: ConsumerState): void;
-  streamUpdated?(queueId: number): void;
+  consumerUpdated(state: ConsumerState): void;
+  streamUpdated(queueId: number): void;
   consumersMissing(queues: readonly string[]): void;
   held(queue: string): Promise<Held | undefined>;
   /** Whether this gateway may deliver and acknowledge in this tick. */
@@ -123,11 +123,11 @@ export class Health implements JetStreamListener {
   }
 
   consumerUpdated(state: ConsumerState): void {
-    this.#listener?.consumerUpdated?.(state);
+    this.#listener?.consumerUpdated(state);
   }
 
   streamUpdated(queueId: number): void {
-    this.#listener?.streamUpdated?.(queueId);
+    this.#listener?.streamUpdated(queueId);
   }
 
   consumersMissing(queues: readonly string[]): void {
@@ -214,26 +214,29 @@ export class Health implements JetStreamListener {
   }
 }
 
+/** The `Health` of a virtual host follows every event, and a NATS account only the connection. */
+type Follower = Pick<JetStreamListener, "disconnected" | "reconnected"> & Partial<JetStreamListener>;
+
 export class JetStreamListeners implements JetStreamListener {
   /** Each listener with the prefix of its queues in consumer names. */
-  readonly #joined: Map<JetStreamListener, string> = new Map<JetStreamListener, string>();
+  readonly #joined: Map<Follower, string> = new Map();
   #isAway: boolean = false;
   #isFull: boolean = false;
   #isLeaderless: boolean = false;
 
   /** `prefix`: the tenant's prefix of consumer names; empty without a tenant. */
-  join(listener: JetStreamListener, prefix = ""): void {
+  join(listener: Follower, prefix = ""): void {
     this.#joined.set(listener, prefix);
     if (this.#isAway) listener.disconnected();
-    if (this.#isFull) listener.full(/* full */ true);
+    if (this.#isFull) listener.full?.(/* full */ true);
     if (this.#isLeaderless) listener.leaderless?.(/* stalled */ true);
   }
 
-  leave(listener: JetStreamListener): void {
+  leave(listener: Follower): void {
     this.#joined.delete(listener);
   }
 
-  get #listeners(): Iterable<JetStreamListener> {
+  get #listeners(): Iterable<Follower> {
     return this.#joined.keys();
   }
 
@@ -286,11 +289,11 @@ export class JetStreamListeners implements JetStreamListener {
 
   full(full: boolean): void {
     this.#isFull = full;
-    for (const listener of this.#listeners) listener.full(full);
+    for (const listener of this.#listeners) listener.full?.(full);
   }
 
   writable(): void {
-    for (const listener of this.#listeners) listener.writable();
+    for (const listener of this.#listeners) listener.writable?.();
   }
 
   mayWrite(): boolean {

@@ -2,7 +2,7 @@
 import type { Owner, Queue } from "@amqp/topology";
 import { toWord } from "@amqp/translator";
 import { usableQueue } from "../leader/context.ts";
-import type { Client } from "../ports/virtual-host.ts";
+import type { Caller } from "../ports/virtual-host.ts";
 import { isRefusal, type Refusal } from "../refusals.ts";
 import type { LocalGateway } from "./local-gateway.ts";
 import type { Names } from "./names.ts";
@@ -11,7 +11,7 @@ import type { Names } from "./names.ts";
 export async function useQueue(
   gateway: LocalGateway,
   names: Names,
-  client: Client,
+  client: Caller,
   name: string,
 ): Promise<Queue | Refusal> {
   const refusal = names.check("queue", name);
@@ -26,6 +26,6 @@ export async function useQueue(
 }
 
 /** The client as the leader knows it. */
-export function toAsker(gateway: LocalGateway, client: Client): Owner {
+export function toAsker(gateway: LocalGateway, client: Caller): Owner {
   return { replica: gateway.id, connection: client.id };
 }

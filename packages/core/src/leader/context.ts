@@ -48,7 +48,7 @@ export interface LeaderContext {
   /** Ends when the gateway begins to stop. */
   readonly lifetime: Lifetime;
   readonly log: Log;
-  readonly discards?: DiscardRecorder;
+  readonly discards: DiscardRecorder;
   /** The same on every gateway. */
   readonly names: NameRule;
   readonly profile: Profile;

@@ -167,19 +167,19 @@ export interface JetStreamListener extends ConnectionsListener {
    * The stream has no leader (`true`: publishes are held in order, pulls may go on) or has one again (`false`). Held
    * messages are stored later, or `refused` after the timeout.
    */
-  leaderless?(stalled: boolean): void;
+  leaderless(stalled: boolean): void;
   /** On a cluster: another server leads that queue's consumer, and may lack the latest acknowledgements. */
-  consumerLeaderChanged?(queue: string): void;
+  consumerLeaderChanged(queue: string): void;
   /** NATS has executed an update that this gateway was not waiting for. */
-  consumerUpdated?(state: ConsumerState): void;
+  consumerUpdated(state: ConsumerState): void;
   /** NATS has updated a stream queue's stream while this gateway was not waiting for it. */
-  streamUpdated?(queueId: number): void;
+  streamUpdated(queueId: number): void;
   /** The trim has found that these queues lack their consumers. */
-  consumersMissing?(queues: readonly string[]): void;
+  consumersMissing(queues: readonly string[]): void;
   /** As {@link TrimmedStream.held}; undefined also if this gateway does not lead the queue's virtual host. */
-  held?(queue: string): Promise<Held | undefined>;
+  held(queue: string): Promise<Held | undefined>;
   /** Whether acknowledgements that were gathered a while ago may still be written. Called in the tick of the write. */
-  mayWrite?(): boolean;
+  mayWrite(): boolean;
 }
 
 /** The server's file system cannot tell a new stream or consumer from an existing one. */
@@ -221,10 +221,10 @@ export interface StreamPublisher {
    * Set while further publishes would delay other clients. A connection that has published should pause until it
    * resolves.
    */
-  readonly catchingUp?: Promise<void> | undefined;
+  readonly catchingUp: Promise<void> | undefined;
   /** Set while dead letters fill their share of the window. Further ones should wait until it resolves. */
   readonly deadLetterRoom: Promise<void> | undefined;
-  readonly isFull?: boolean | undefined;
+  readonly isFull: boolean;
   /**
    * Publishes without waiting, in the order of the calls; also accepted without capacity. The octets must not change
    * before the sink is called: a message that no leader stored is sent again.
@@ -298,7 +298,7 @@ export interface QueueConsumers {
   /** Changes an existing consumer only; `false` if there is none: it never brings a deleted one back. */
   updateConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<boolean>;
   /** Whether `max_subscriptions` of NATS leaves room to read another queue. */
-  mayOpenPull?(): Promise<boolean>;
+  mayOpenPull(): Promise<boolean>;
   /** Whether NATS reports that no server serves that consumer. It cannot while a client subscribes to all subjects. */
   isUnserved(queue: string): Promise<boolean>;
   /** The names of all consumers, which costs a fraction of their states. Some may be no queues. */
@@ -316,9 +316,9 @@ export interface QueueConsumers {
    * The durable consumers of the whole stream that are no queues, with their whole names. `isQueue` saves the requests
    * for known queues. The list may be two seconds old, unless `isFresh`.
    */
-  foreignConsumers?(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]>;
+  foreignConsumers(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]>;
   /** The names by which a NATS application finds one of this virtual host's consumers. */
-  locate?(consumer: string): { readonly stream: string; readonly consumer: string };
+  locate(consumer: string): { readonly stream: string; readonly consumer: string };
 }
 
 /** The stream as its leader has it. */
@@ -336,7 +336,7 @@ export interface StreamReader {
   /** Milliseconds since the epoch by the clock of the stream's leader, to compare with the times of its messages. */
   now(): number;
   /** No message that this gateway has confirmed lies above this sequence. Undefined if that is not tracked. */
-  readonly confirmedUpTo?: number | undefined;
+  readonly confirmedUpTo: number | undefined;
   /**
    * Messages of the stream above sequence `above`, or stored since that time, on these filters (an antichain), as its
    * leader has it now.

@@ -34,12 +34,12 @@ export interface QueueContext {
   readonly steps: StepPace;
   readonly slices: Slices;
   readonly log: Log;
-  readonly discards?: DiscardRecorder;
+  readonly discards: DiscardRecorder;
   readonly codec: PropertyCodec;
   readonly tracer?: Tracer | undefined;
   readonly deadLetters: Pick<DeadLetterPublisher, "send">;
   /** Stores a delayed copy of the delivery for its queue, and settles it. */
-  readonly retryLater?: (delivery: Delivery, retry: Retry) => Promise<void>;
+  readonly retryLater: (delivery: Delivery, retry: Retry) => Promise<void>;
   readonly profile: Profile;
 }
 

@@ -97,7 +97,7 @@ export class TenantJetStream implements JetStream {
   }
 
   get isFull(): boolean {
-    return this.#jetstream.isFull === true;
+    return this.#jetstream.isFull;
   }
 
   get hasCapacity(): boolean {
@@ -221,8 +221,8 @@ export class TenantJetStream implements JetStream {
     return this.#jetstream.updateConsumer(this.#outer(spec), leaseCheck);
   }
 
-  async mayOpenPull(): Promise<boolean> {
-    return (await this.#jetstream.mayOpenPull?.()) ?? true;
+  mayOpenPull(): Promise<boolean> {
+    return this.#jetstream.mayOpenPull();
   }
 
   isUnserved(queue: string): Promise<boolean> {
@@ -256,13 +256,12 @@ export class TenantJetStream implements JetStream {
     return own.map((state) => ({ ...state, queue: state.queue.slice(prefix.length) }));
   }
 
-  async foreignConsumers(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]> {
-    return (await this.#jetstream.foreignConsumers?.(isQueue, isFresh)) ?? [];
+  foreignConsumers(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]> {
+    return this.#jetstream.foreignConsumers(isQueue, isFresh);
   }
 
   locate(name: string): { readonly stream: string; readonly consumer: string } {
-    const consumer = this.#prefix + name;
-    return this.#jetstream.locate?.(consumer) ?? { stream: "", consumer };
+    return this.#jetstream.locate(this.#prefix + name);
   }
 
   count(filters: readonly string[], above: number | Date): Promise<number> {

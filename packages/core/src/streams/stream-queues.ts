@@ -128,7 +128,7 @@ export class StreamQueues {
 
   #toDeliveries({ name }: Queue): ToDelivery {
     const direct = { exchange: "", routingKey: toName(name) };
-    const withOffset = this.#codec.offsetWriter?.();
+    const withOffset = this.#codec.offsetWriter();
     let origin: string | undefined;
     let address = direct;
     return (message, settled) => {
@@ -136,7 +136,7 @@ export class StreamQueues {
         origin = message.routed?.origin;
         address = fromSubject(origin ?? "", this.#topology.root) ?? direct;
       }
-      const properties = withOffset?.(message, message.sequence - 1) ?? message.properties;
+      const properties = withOffset(message, message.sequence - 1);
       return new StreamDelivery(name, message, address, properties, settled);
     };
   }

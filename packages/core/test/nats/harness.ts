@@ -2,35 +2,26 @@ import { checkLogged } from "@amqp/harness/fake.ts";
 import type { NatsServer } from "@amqp/harness/nats/server.ts";
 import { until } from "@amqp/harness/patience.ts";
 import type { NatsConnection } from "@nats-io/nats-core";
+import { JetStreamListeners } from "../../src/host/health.ts";
 import type { Log } from "../../src/logger.ts";
 import { type JetStreamOptions, type NatsJetStream, openJetStream } from "../../src/nats/jetstream.ts";
-import type {
-  JetStreamListener,
-  PublishOutcome,
-  PublishSink,
-  PulledMessage,
-  PullSink,
-} from "../../src/ports/jetstream.ts";
+import type { PublishOutcome, PublishSink, PulledMessage, PullSink } from "../../src/ports/jetstream.ts";
 
 export { until };
 
 /** Writes down what NATS says of its health. */
-export class Told implements JetStreamListener {
+export class Told extends JetStreamListeners {
   readonly events: string[] = [];
-  disconnected(): void {
-    this.events.push("away");
-  }
-  reconnected(restarted: boolean): void {
-    this.events.push(`back ${restarted}`);
-  }
-  full(full: boolean): void {
-    this.events.push(`full ${full}`);
-  }
-  writable(): void {
-    this.events.push("room");
-  }
-  leaderless(stalled: boolean): void {
-    this.events.push(`stalled ${stalled}`);
+
+  constructor() {
+    super();
+    this.join({
+      disconnected: () => this.events.push("away"),
+      reconnected: (restarted) => this.events.push(`back ${restarted}`),
+      full: (full) => this.events.push(`full ${full}`),
+      writable: () => this.events.push("room"),
+      leaderless: (stalled) => this.events.push(`stalled ${stalled}`),
+    });
   }
 }
 

@@ -8,21 +8,17 @@ import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { openBucket, type Queue, Topology } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, toFilters } from "@amqp/translator";
-import { Slices } from "@amqp/util";
 import { expect } from "vitest";
+import { streamParts } from "../../src/host/gateway-options.ts";
+import { JetStreamListeners } from "../../src/host/health.ts";
+import { newBudgets } from "../../src/host/local-gateway.ts";
 import { OwnerRegistry } from "../../src/leader/owners.ts";
 import { type NatsJetStream, openJetStream } from "../../src/nats/jetstream.ts";
 import type { JetStream, PublishSink } from "../../src/ports/jetstream.ts";
 import type { SubscribeOptions, Subscriber } from "../../src/ports/virtual-host.ts";
-import { CheckpointPace } from "../../src/queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../../src/queue/clock.ts";
 import { LocalQueues } from "../../src/queue/local-queues.ts";
 import type { Peers } from "../../src/queue/queue-context.ts";
-import { RecoveryBudget } from "../../src/queue/recovery-budget.ts";
-import { RenewalPace } from "../../src/queue/renewal-pace.ts";
-import { StepPace } from "../../src/queue/step-pace.ts";
-import { StreamReader } from "../../src/reader/stream-reader.ts";
-import { HeaderScan } from "../../src/storage/header-scan.ts";
 import { silentCodec } from "../codec.ts";
 
 export { until };
@@ -61,23 +57,23 @@ export class Site {
 
   async #begin(): Promise<void> {
     const [publishing, delivering] = [await this.#server.connect(), await this.#server.connect()];
+    const listener = new JetStreamListeners();
+    listener.join({
+      disconnected: () => {
+        for (const cursor of this.cursors.values()) cursor.queues.connectionChanged();
+      },
+      reconnected: (restarted) => {
+        this.restarts++;
+        for (const cursor of this.cursors.values()) cursor.queues.connectionChanged(restarted);
+      },
+    });
     this.#busField = await openJetStream({
       publishing,
       delivering,
       stream: "AMQP",
       root: "amqp",
       log: QUIET,
-      listener: {
-        disconnected: () => {
-          for (const cursor of this.cursors.values()) cursor.queues.connectionChanged();
-        },
-        reconnected: (restarted) => {
-          this.restarts++;
-          for (const cursor of this.cursors.values()) cursor.queues.connectionChanged(restarted);
-        },
-        full: () => {},
-        writable: () => {},
-      },
+      listener,
     });
     this.#topologyField = await Topology.open(await openBucket(delivering), { root: "amqp", lost: () => {} });
   }
@@ -254,13 +250,10 @@ export class Cursor {
       topology: site.topology,
       peers,
       clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
-      streamReader: new StreamReader(jetstream, QUIET),
-      headerScan: new HeaderScan(jetstream),
-      renewals: new RenewalPace(jetstream, SYSTEM_CLOCK),
-      recoveries: new RecoveryBudget(SYSTEM_CLOCK),
-      checkpoints: new CheckpointPace(SYSTEM_CLOCK),
-      steps: new StepPace(SYSTEM_CLOCK),
-      slices: new Slices(),
+      ...streamParts(jetstream, QUIET),
+      ...newBudgets(),
+      discards: { record: () => undefined, forget: () => undefined },
+      retryLater: () => Promise.reject(new Error("these tests have no delayed messages")),
       log: QUIET,
       codec: { ...silentCodec, expirationOf },
       deadLetters: { send: async () => true },

@@ -278,7 +278,7 @@ describe("an owner", () => {
       letters: { sent: vi.fn(), areRefused: false },
       name: "",
       log: quietLog,
-      discards: undefined,
+      discards: { record: () => undefined },
     };
     return toOperations(fake(parts), fake({}), fake({}));
   }

@@ -53,6 +53,9 @@ export class TestQueue {
         settle: ({ sequence }, how) => void this.settled.push(`${how} ${sequence}`),
         deadLetter: ({ sequence }, reason) => void this.dead.push(`${reason} ${sequence}`),
         activated: ({ spec }, isActive) => void this.activations.push(`${spec.id} ${isActive ? "on" : "off"}`),
+        dropped: () => undefined,
+        mayDrop: () => true,
+        damaged: () => undefined,
       },
       { now: () => this.now, elapsed: () => this.now - this.#steppedMs },
     );

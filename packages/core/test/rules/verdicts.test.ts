@@ -18,7 +18,7 @@ afterEach(() => void vi.useRealTimers());
 /** A gateway that watches the leases of others. */
 function watching(prefix = "") {
   const expire = vi.fn(async () => 1);
-  const watch = new LeaseWatch(fake<Bucket>({ expire }), console);
+  const watch = new LeaseWatch(fake<Bucket>({ expire }), console, () => false);
   const alive = new Set<string>();
   const gateways = {
     owns: (id: string) => alive.has(id),

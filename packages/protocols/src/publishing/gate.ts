@@ -93,7 +93,7 @@ export class PublishGate {
   readonly #client: Client;
   readonly #user: string | undefined;
   readonly #maxBodyBytes: number;
-  readonly #traffic: Traffic | undefined;
+  readonly #traffic: Traffic;
   readonly #flow: Flow | undefined;
 
   constructor({ source, virtualHost, client, user, maxBodyBytes, traffic, flow }: PublishGateOptions) {
@@ -214,17 +214,15 @@ export class PublishGate {
     if (!this.#rules.isCounted) return;
     const client = this.#client;
     const traffic = this.#traffic;
-    client.countPublish?.(route);
+    client.countPublish(route);
     this.#flow?.published.add();
-    if (traffic !== undefined) {
-      traffic.received++;
-      if (fate === "routed") traffic.routed++;
-      else if (fate === "dropped") traffic.unroutableDropped++;
-      else traffic.unroutableReturned++;
-    }
+    traffic.received++;
+    if (fate === "routed") traffic.routed++;
+    else if (fate === "dropped") traffic.unroutableDropped++;
+    else traffic.unroutableReturned++;
     if (fate === "routed") return;
     this.#flow?.[fate].add();
-    client.countUnroutable?.(route, fate === "dropped" ? { subject: route.subject, properties, format } : undefined);
+    client.countUnroutable(route, fate === "dropped" ? { subject: route.subject, properties, format } : undefined);
   }
 }
 

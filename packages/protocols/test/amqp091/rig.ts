@@ -13,6 +13,7 @@ import { Connections } from "../../src/server/connections.ts";
 import { DEFAULT_LIMITS, type Limits } from "../../src/server/limits.ts";
 import { LoginRateLimiter } from "../../src/server/login-rate-limiter.ts";
 import type { Transport } from "../../src/server/transport.ts";
+import { newClient } from "../client.ts";
 
 export const HEADER: Buffer = Buffer.from(PROTOCOL_HEADER);
 
@@ -39,7 +40,7 @@ export function quietVerbs(): VirtualHost {
   return {
     isCurrent: true,
     holdsLease: true,
-    openClient: () => ({ id: "s", refused: () => undefined }),
+    openClient: () => newClient(),
     inspector: fake<Inspector>({}),
     discards: fake({ record: () => undefined }),
     settings: fake({}),

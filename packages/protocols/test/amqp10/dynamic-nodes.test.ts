@@ -2,6 +2,7 @@ import type { Refusal } from "@amqp/core/ports";
 import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
 import { declareDynamic } from "../../src/amqp10/links/dynamic-nodes.ts";
+import { newClient } from "../client.ts";
 
 const refusal = fake<Refusal>({ kind: "refusal" });
 
@@ -22,7 +23,7 @@ it.for<[string, object, string[]]>([
   const connection = {
     quota,
     virtualHost,
-    client: { id: "", connection: undefined, traffic: undefined, consumers: undefined },
+    client: newClient(),
     onDetach: vi.fn(),
   };
   expect(await declareDynamic(fake({}), fake(connection), ["temporary-topic"])).toBe(refusal);

@@ -4,6 +4,7 @@ import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
 import { attachSubscription, recoverSubscription } from "../../src/amqp10/subscriptions/attach-subscription.ts";
 import { KeptSubscriptions } from "../../src/amqp10/subscriptions/kept-subscriptions.ts";
+import { newClient } from "../client.ts";
 
 const IN_USE = { kind: "refusal", name: "queue-in-use" } as const;
 const LOCKED = { condition: "amqp:resource-locked" };
@@ -38,7 +39,7 @@ function stage(expiryPolicy = "never") {
   const connection = {
     virtualHost,
     quota,
-    client: { id: "", connection: undefined, traffic: undefined, consumers: undefined },
+    client: newClient(),
     traffic: {},
     keptSubscriptions: new KeptSubscriptions(),
     finish: vi.fn(),

@@ -5,6 +5,7 @@ import { openBucket } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/transport-node";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { streamParts } from "../../../core/src/host/gateway-options.ts";
 import { Health, JetStreamListeners } from "../../../core/src/host/health.ts";
 import { LocalVirtualHost } from "../../../core/src/host/local-virtual-host.ts";
 import type { Log } from "../../../core/src/logger.ts";
@@ -48,7 +49,7 @@ async function open(org?: string): Promise<LocalVirtualHost> {
   const bucket = await openBucket(publishing, { name: "amqp" });
   const health = new Health(log, 30_000);
   listeners.join(health);
-  const common = { health, log, lost: quiet, codec: silentCodec };
+  const common = { health, log, lost: quiet, codec: silentCodec, ...streamParts(js, log) };
   if (org === undefined) {
     return LocalVirtualHost.open({
       ...common,
@@ -172,7 +173,9 @@ describe("brokers side by side on one stream and bucket", () => {
     const peers = new NatsRpc(publishing, "amqp", "@broken.");
     const replies = new NatsReplies(publishing, "amqp", "@broken.");
     const options = { root: namespace.root, jetstream: broken, bucket, rpc: peers, replies, health, log, lost: quiet };
-    await expect(LocalVirtualHost.open({ ...options, codec: silentCodec })).rejects.toThrow(/no /);
+    await expect(LocalVirtualHost.open({ ...options, ...streamParts(js, log), codec: silentCodec })).rejects.toThrow(
+      /no /,
+    );
     const began = ownTime();
     const next = await open("broken");
     expect(ownTime() - began).toBeLessThan(1500); // else it waited for a lease to expire

@@ -1,9 +1,11 @@
 // An operator's move completes an original only with its copy, and returns every other message.
+
 import type { CommitOutcome, Delivery, PublishOutcome, VirtualHost } from "@amqp/core/ports";
 import { fake, real } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
 import { AmqpQueueExplorer } from "../../src/management/explorer.ts";
 import type { MessageSelection } from "../../src/message/explorer.ts";
+import { newClient } from "../client.ts";
 
 const ALL = [1, 2, 3];
 const USUAL = {
@@ -119,7 +121,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
     },
     ...host,
   };
-  const moving = new AmqpQueueExplorer(fake(virtualHost), fake({ traffic: undefined }), "from").move(
+  const moving = new AmqpQueueExplorer(fake(virtualHost), newClient(), "from").move(
     selection,
     { kind: "queue", name: "to" },
     options,
@@ -193,7 +195,7 @@ it.for<[string, string[], object, string?]>([
       return scene.answer;
     },
   };
-  const moving = new AmqpQueueExplorer(fake(virtualHost), fake({ traffic: undefined }), "q").move(
+  const moving = new AmqpQueueExplorer(fake(virtualHost), newClient(), "q").move(
     { sequences: new Set(scene.sequences) },
     { kind: "queue", name: "q" },
   );

@@ -5,6 +5,7 @@ import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
 import { Relay } from "../../src/management/relay.ts";
 import { quietVerbs } from "../amqp091/rig.ts";
+import { newClient } from "../client.ts";
 
 it("completes a message once, and returns the others without counting a failure", async () => {
   const check = vi.fn();
@@ -15,11 +16,7 @@ it("completes a message once, and returns the others without counting a failure"
     requeue: vi.fn(),
   };
   const receiver = { deliver: vi.fn(), failed: vi.fn() };
-  const cancel = await new Relay(fake(host), fake({ traffic: undefined, consumers: undefined })).consume(
-    "q",
-    { prefetch: 3, arguments: {} },
-    receiver,
-  );
+  const cancel = await new Relay(fake(host), newClient()).consume("q", { prefetch: 3, arguments: {} }, receiver);
   const deliveries = [1, 2, 3].map((byte) => ({
     format: "amqp-0-9-1",
     properties: Buffer.of(0, 0),

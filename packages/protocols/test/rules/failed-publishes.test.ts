@@ -14,6 +14,7 @@ import { TX } from "../../src/amqp091/methods/tx.ts";
 import { Management } from "../../src/management/management.ts";
 import { Relay } from "../../src/management/relay.ts";
 import { quietVerbs } from "../amqp091/rig.ts";
+import { newClient } from "../client.ts";
 
 const FAILURES = ["unknown", "refused", "full", "rejected", "denied"] as const;
 const MESSAGE = { exchange: "", routingKey: "q", mandatory: true, properties: Buffer.of(0, 0), body: Buffer.of(1) };
@@ -129,18 +130,14 @@ it.for([
 ] as const)("a shovel whose two messages are answered %j acknowledges %j", async ([outcomes, acknowledged]) => {
   const stored = vi.fn();
   const [{ status }] = await Promise.allSettled([
-    new Relay(fake(hostWith(outcomes)), fake({ traffic: undefined, countPublish: undefined })).store(
-      [MESSAGE, MESSAGE],
-      stored,
-    ),
+    new Relay(fake(hostWith(outcomes)), newClient()).store([MESSAGE, MESSAGE], stored),
   ]);
   expect(stored.mock.calls.flat()).toEqual(acknowledged);
   expect(status).toBe(acknowledged.length === 2 ? "fulfilled" : "rejected");
 });
 
 describe("management", () => {
-  const manage = (host: Parts<VirtualHost>) =>
-    new Management(fake(host), undefined, fake({ signal: undefined, traffic: undefined, countPublish: undefined }));
+  const manage = (host: Parts<VirtualHost>) => new Management(fake(host), undefined, newClient());
 
   it.for(["unknown", "refused", "full"] as const)("fails a publish that is answered %s", async (outcome) => {
     await expect(manage(hostWith([outcome])).publish({ routingKey: "q", body: MESSAGE.body })).rejects.toThrow(
@@ -200,7 +197,7 @@ it.for([
       get: async () => ({ delivery: ready.shift() }),
       requeue: vi.fn(),
     };
-    const explorer = new Management(fake(host), undefined, fake({ traffic: undefined })).explore("q");
+    const explorer = new Management(fake(host), undefined, newClient()).explore("q");
     const [{ status }] = await Promise.allSettled([explorer.move({}, { kind: "queue", name: "other" })]);
     expect(status).toBe(returned === 0 ? "fulfilled" : "rejected");
     expect(host.requeue.mock.calls).toEqual([[deliveries.slice(moved)]]);

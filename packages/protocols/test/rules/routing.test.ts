@@ -110,7 +110,13 @@ describe("hash exchanges", () => {
 });
 
 describe("a delayed exchange", () => {
-  const node: ExchangeNode = { alternate: undefined, filtered: () => new Set(["q"]), routed: () => [] };
+  const node: ExchangeNode = {
+    alternate: undefined,
+    filtered: () => new Set(["q"]),
+    routed: () => [],
+    isDelaying: false,
+    isStream: () => false,
+  };
 
   it.for<[unknown, number]>([
     [1, 1],

@@ -67,6 +67,8 @@ function toNode({ kind, alternate, bindings }: Exchange): ExchangeNode {
   return {
     alternate,
     routed: toMatcher(kind, "", routed),
+    isDelaying: false,
+    isStream: () => false,
     filtered: (key) => new Set(filtered(key).map(({ destination }) => destination)),
   };
 }

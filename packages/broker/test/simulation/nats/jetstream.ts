@@ -149,6 +149,11 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     isClustered,
     allowsMemoryConsumers: true,
     hasCapacity: true,
+    catchingUp: undefined,
+    isFull: false,
+    mayOpenPull: async () => true,
+    foreignConsumers: async () => [],
+    locate: (consumer) => ({ stream: "AMQP", consumer }),
     get deadLetterRoom() {
       return deadLetters.room;
     },

@@ -212,14 +212,14 @@ export class TrimCalls {
     this.#subscriptions = [
       connection.client.subscribe(this.#missing, {
         callback: (error, message) => {
-          if (error === null) listener.consumersMissing?.(message.json<readonly string[]>());
+          if (error === null) listener.consumersMissing(message.json<readonly string[]>());
         },
       }),
       connection.client.subscribe(this.#held, {
         callback: (error, message) => {
           if (error !== null) return;
           // Only the leader of the consumer's virtual host answers.
-          void listener.held?.(message.string()).then(
+          void listener.held(message.string()).then(
             (held) => held && respond(message, encodeHeld(held, Math.min(connection.maxPayload, MAX_FRAME_BYTES))),
             () => undefined,
           );

@@ -37,7 +37,7 @@ export class DelayedRetries {
   delay(delivery: UnackedDelivery, outcome: "requeue" | "release"): boolean {
     const { retryLater } = this.#context;
     const delayMs = delayOf(this.#policy, outcome, delivery.deliveryCount);
-    if (delayMs === undefined || retryLater === undefined || !delivery.hasContent) return false;
+    if (delayMs === undefined || !delivery.hasContent) return false;
     const unacked = this.#unacked;
     const held = {
       ...delivery,

@@ -15,10 +15,14 @@ const exhausted: Set<MemoryShare> = new Set();
 
 /** One queue's part of the budget. */
 export class MemoryShare {
-  /** Called when {@link isExhausted} changes. */
-  changed: () => void = () => undefined;
   isExhausted: boolean = false;
   readonly #bytes: Count = new Count("unacknowledged bytes");
+  readonly #changed: () => void;
+
+  /** `changed` is called when {@link isExhausted} changes. */
+  constructor(changed: () => void) {
+    this.#changed = changed;
+  }
 
   take(bytes: number): void {
     this.#bytes.add(bytes);
@@ -39,6 +43,6 @@ export class MemoryShare {
     this.isExhausted = isExhausted;
     if (isExhausted) exhausted.add(this);
     else exhausted.delete(this);
-    this.changed();
+    this.#changed();
   }
 }

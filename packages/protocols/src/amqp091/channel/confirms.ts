@@ -17,7 +17,7 @@ export interface ConfirmListener {
   /** A publish outside of confirm mode was not stored: its client cannot be told. */
   notStored(outcome: PublishOutcome): void;
   /** There was no room for a publish in that queue, or in the storage if no queue is named. */
-  full?(queue?: string): void;
+  full(queue?: string): void;
   /** NATS does not permit this login to publish to that subject. Called after the confirm. */
   denied(subject: string): void;
 }
@@ -78,8 +78,8 @@ export class Confirms implements PublishSink {
       this.#listener.denied(subject);
       return;
     }
-    if (outcome === "full") this.#listener.full?.();
-    else if (outcome === "rejected") this.#listener.full?.(subject);
+    if (outcome === "full") this.#listener.full();
+    else if (outcome === "rejected") this.#listener.full(subject);
     if (outcome !== "stored" && number < this.#from) this.#listener.notStored(outcome);
     this.#recordOutcome(number, outcome === "stored" ? ACK : NACK);
   }

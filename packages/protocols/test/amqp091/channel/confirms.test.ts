@@ -17,6 +17,7 @@ function recorded(): {
     confirmed: (tag, stored) => confirmed.push([tag, stored]),
     notStored: (outcome) => notStored.push(outcome),
     denied: (subject) => denied.push(subject),
+    full: () => undefined,
   });
   return { confirms, confirmed, notStored, denied };
 }
