@@ -347,12 +347,7 @@ function failureOf(what: string, read: Promise<unknown>): Promise<readonly strin
 }
 
 async function withTimeout<T>(answer: Promise<T>, timeoutMs: number = CHECK_TIMEOUT_MS): Promise<T> {
-  if (
-    (await within(
-      timeoutMs,
-      answer.then(() => true),
-    )) === true
-  )
-    return await answer;
+  const answered = await within(timeoutMs, Promise.all([answer]));
+  if (answered !== undefined) return answered[0];
   throw new Error(`JetStream does not answer within ${timeoutMs} ms`);
 }

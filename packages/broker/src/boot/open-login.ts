@@ -4,6 +4,7 @@
  */
 
 import { Health, JetStreamListeners, type LocalVirtualHost } from "@amqp/core";
+import { NatsPermissions } from "@amqp/core/nats";
 import type { NatsPrincipal, Permissions } from "@amqp/core/ports";
 import type { LoginVirtualHost, NatsPair } from "@amqp/protocols";
 import type { Storage } from "./open-virtual-host.ts";
@@ -12,8 +13,6 @@ export interface LoginOptions {
   /** The virtual host of the gateway's own login. */
   readonly shared: LocalVirtualHost;
   readonly pair: NatsPair;
-  /** A connection of the gateway's own login. */
-  readonly api: NatsPair["publishing"];
   readonly permissions: Permissions;
   readonly principal: NatsPrincipal;
   /** Called when the login no longer works. */
@@ -26,16 +25,23 @@ export interface OpenLogin extends LoginVirtualHost {
   end(reason: string): void;
 }
 
+/** The permissions that NATS gives a login on this storage. */
+export function permissionsOf({ streamOptions, bucketName, virtualHost }: Storage, pair: NatsPair): NatsPermissions {
+  const { stream, domain } = streamOptions;
+  const timeoutMs = virtualHost.jetstream.outageTimeoutMs;
+  return new NatsPermissions({ connection: pair.publishing, stream, bucket: bucketName, domain, timeoutMs });
+}
+
 export function openLogin(
   storage: Storage,
-  { shared, pair, api, permissions, principal, invalid }: LoginOptions,
+  { shared, pair, permissions, principal, invalid }: LoginOptions,
 ): OpenLogin {
   const { log, natsTimeout, jetstream: own } = storage.virtualHost;
   const listener = new JetStreamListeners();
   const health = new Health(log, natsTimeout);
   listener.join(health);
   const { publishing, delivering } = pair;
-  const jetstream = own.forLogin({ publishing, delivering, api }, listener);
+  const jetstream = own.forLogin({ publishing, delivering, api: storage.api }, listener);
   let end = (reason: string): void => {
     end = () => undefined;
     invalid();

@@ -8,7 +8,7 @@
 import { setMaxListeners } from "node:events";
 import type { Topology } from "@amqp/topology";
 import { Deadline, Lifetime } from "@amqp/util";
-import { ELECTION_TIMEOUT_MS, isUnavailable, type JetStreamFailure } from "../ports/jetstream.ts";
+import { ELECTION_TIMEOUT_MS, isUnavailable, JetStreamUnavailable } from "../ports/jetstream.ts";
 import type { GatewayGroup } from "./gateway-group.ts";
 import type { CallAttempts } from "./late-calls.ts";
 import { type LeaderElection, NotLeading } from "./leader-election.ts";
@@ -21,10 +21,8 @@ const POLL_INTERVAL_MS = 50;
 const MAX_SEARCH_MS = 500;
 
 /** There is no leader in time, or JetStream does not answer it. Gateways of other versions know it by its `name`. */
-class NoLeader extends Error implements JetStreamFailure {
+class NoLeader extends JetStreamUnavailable {
   override readonly name: string = "NoLeader";
-  readonly code: number = 0;
-  readonly timeout: boolean = true;
 }
 
 /** Errors by which a leader reports that JetStream does not answer it: their names are part of the RPC format. */

@@ -20,7 +20,6 @@ export class Access {
   #timer: NodeJS.Timeout | undefined;
   readonly #permissions: Permissions | undefined;
   readonly #routing: Routing;
-
   readonly #exists: (queue: string) => boolean;
   readonly #principal: NatsPrincipal | undefined;
 
@@ -31,7 +30,6 @@ export class Access {
   constructor(
     permissions: Permissions | undefined,
     routing: Routing,
-
     exists: (queue: string) => boolean,
     principal?: NatsPrincipal,
     revoked?: (subject: string) => void,

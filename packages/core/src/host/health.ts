@@ -13,20 +13,11 @@ import type { ConsumerState, Held, JetStreamListener } from "../ports/jetstream.
 import { type FrontEnd, STREAM_FULL } from "../ports/virtual-host.ts";
 
 /** What the virtual host does when JetStream's state changes. */
-export interface HealthListener {
-  disconnected(): void;
-  reconnected(restarted: boolean): void;
+export interface HealthListener extends Omit<JetStreamListener, "full" | "writable" | "leaderless"> {
   /** The timeout is about to close the connections. */
   timedOut(): void;
   /** Connections are accepted again after a timeout. */
   serving(): void;
-  consumerLeaderChanged(queue: string): void;
-  consumerUpdated(state: ConsumerState): void;
-  streamUpdated(queueId: number): void;
-  consumersMissing(queues: readonly string[]): void;
-  held(queue: string): Promise<Held | undefined>;
-  /** Whether this gateway may deliver and acknowledge in this tick. */
-  mayWrite(): boolean;
 }
 
 /** The failures that keep clients from being served, with the reason that clients receive if one lasts. */

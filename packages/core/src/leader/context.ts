@@ -5,32 +5,23 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { RetriedTask } from "@amqp/jetstream/util";
-import type { Queue, QueueRecord, Topology } from "@amqp/topology";
+import type { Queue, QueueRecord } from "@amqp/topology";
 import type { NameRule } from "@amqp/translator";
-import type { KeyedMutex, Lifetime } from "@amqp/util";
+import type { KeyedMutex } from "@amqp/util";
 import type { GatewayGroup } from "../gateways/gateway-group.ts";
-import type { LeaderElection } from "../gateways/leader-election.ts";
-import type { ReaderStates } from "../gateways/reader-states.ts";
 import type { Verdicts } from "../gateways/verdicts.ts";
-import type { Log } from "../logger.ts";
 import type { DiscardRecorder } from "../ports/discards.ts";
-import type { JetStream } from "../ports/jetstream.ts";
 import type { Profile } from "../ports/profile.ts";
 import type { ReplicatedQueues } from "../ports/replicated-queues.ts";
 import type { LocalQueues } from "../queue/local-queues.ts";
 import { type Refusal, refuse } from "../refusals.ts";
-import type { PurgeFence } from "../retention/purge-fence.ts";
-import type { HeaderScan } from "../storage/header-scan.ts";
+import type { RetentionContext } from "../retention/context.ts";
 import type { DueMessages } from "../streams/due.ts";
 import type { StreamQueues } from "../streams/stream-queues.ts";
 
-export interface LeaderContext {
-  readonly jetstream: JetStream;
-  readonly headerScan: HeaderScan;
-  readonly topology: Topology;
+export interface LeaderContext extends RetentionContext {
   readonly gateways: GatewayGroup;
   readonly verdicts: Verdicts;
-  readonly readerStates: ReaderStates;
   readonly mutex: KeyedMutex;
   readonly localQueues: Pick<
     LocalQueues,
@@ -40,14 +31,9 @@ export interface LeaderContext {
   readonly dueMessages: Pick<DueMessages, "begin" | "open" | "close">;
   /** Whether the connection with that id is open on this gateway. */
   readonly isConnected: (connection: string) => boolean;
-  readonly election: LeaderElection;
   readonly replicatedQueues?: ReplicatedQueues | undefined;
   /** The prefix of a tenant's keys in the whole bucket. */
   readonly keyPrefix?: string | undefined;
-  readonly purgeFence: PurgeFence;
-  /** Ends when the gateway begins to stop. */
-  readonly lifetime: Lifetime;
-  readonly log: Log;
   readonly discards: DiscardRecorder;
   /** The same on every gateway. */
   readonly names: NameRule;

@@ -181,7 +181,6 @@ function toState(info: ConsumerInfo): ConsumerState {
       isRead: info.push_bound === true || Boolean(info.num_waiting),
     }),
     created: info.created,
-    isReplicated: (info.cluster?.replicas?.length ?? 0) > 0,
     pending: info.num_pending,
     ackPending,
     ackFloor: floor.stream_seq,

@@ -131,8 +131,6 @@ export interface ConsumerState extends ConsumerSpec {
   readonly ackPending: number;
   /** Every sequence up to it is acknowledged or does not match. */
   readonly ackFloor: number;
-  /** Several servers have it, so that it forgets no delivery when one of them stops. */
-  readonly isReplicated?: boolean;
   /** About how many of the messages above the ack floor are acknowledged; absent if not known. */
   readonly settledAbove?: number;
   /** The highest stream sequence delivered, and its sequence in the consumer. */

@@ -32,7 +32,6 @@ describe("cursors", () => {
       delivered: state?.delivered,
       deliveredSequence: 0,
       settledAbove: 0,
-      isReplicated: false,
     });
     expect(state?.ackFloor).toBeLessThanOrEqual(before + 1);
     expect(await js.streamState()).toMatchObject({ lastSequence: before + 7 });

@@ -18,15 +18,13 @@ import type { User } from "./users/user.ts";
  */
 export function withLoopbackUsers(
   authenticator: Authenticator,
-  names: readonly string[] | ((name: string, record?: User) => boolean),
+  isRestricted: (name: string, record?: User) => boolean,
 ): Authenticator {
-  const isRestricted = (user: AuthenticatedUser): boolean =>
-    typeof names === "function" ? names(user.user, user.record) : names.includes(user.user);
   if (authenticator.acceptsAnonymous === true) return authenticator;
   const { serviceBusHost } = authenticator;
   const authenticate = async (credentials: Credentials): Promise<AuthenticatedUser | LoginRefused> => {
     const answer = await authenticator.authenticate(credentials);
-    if (isLoginRefused(answer) || !isRestricted(answer)) return answer;
+    if (isLoginRefused(answer) || !isRestricted(answer.user, answer.record)) return answer;
     if (isLocalClient(credentials)) return answer;
     answer.leave();
     return {

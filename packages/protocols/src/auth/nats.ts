@@ -7,10 +7,10 @@
 
 import { createHash, randomBytes } from "node:crypto";
 import type { Health } from "@amqp/core";
-import type { FrontEnd, JetStreamFailure, Principal, VirtualHost } from "@amqp/core/ports";
+import { type FrontEnd, JetStreamUnavailable, type Principal, type VirtualHost } from "@amqp/core/ports";
 import type { NatsClient } from "@amqp/jetstream";
 import { isAuthorizationError, PeerWatch, permissionViolationIn } from "@amqp/jetstream/internal";
-import { atMostUntil, Lifetime } from "@amqp/util";
+import { atMostUntil, Lifetime, retry } from "@amqp/util";
 import { createInbox, type Msg, type NatsConnection } from "@nats-io/nats-core";
 import type { AuthenticatedUser, Authenticator, Credentials, LoginRefused } from "./authenticator.ts";
 import { RefCounted, type Resource } from "./ref-counted.ts";
@@ -55,10 +55,8 @@ interface OpenLogin extends LoginVirtualHost {
 class Denied extends Error {}
 
 /** NATS could not be asked. */
-class Unreachable extends Error implements JetStreamFailure {
+class Unreachable extends JetStreamUnavailable {
   override readonly name: string = "Unreachable";
-  readonly code: number = 0;
-  readonly timeout: boolean = true;
 }
 
 /** Applies to each request to NATS. */
@@ -119,15 +117,10 @@ export class NatsAuthenticator implements Authenticator {
   }
 
   /** A request or a move to another server may fail while a cluster changes. New connections start afresh. */
-  async #openWithRetries(key: string, login: NatsLogin): Promise<OpenLogin> {
-    const deadline = performance.now() + RETRY_WINDOW_MS;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#open(key, login);
-      } catch (error) {
-        if (error instanceof Denied || attempt === MAX_ATTEMPTS || performance.now() > deadline) throw error;
-      }
-    }
+  #openWithRetries(key: string, login: NatsLogin): Promise<OpenLogin> {
+    const shouldRetry = (error: unknown, failures: number): boolean =>
+      !(error instanceof Denied) && failures < MAX_ATTEMPTS;
+    return retry(() => this.#open(key, login), { delayMs: 0, timeoutMs: RETRY_WINDOW_MS, shouldRetry });
   }
 
   async #open(key: string, login: NatsLogin): Promise<OpenLogin> {

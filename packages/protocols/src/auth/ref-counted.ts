@@ -5,7 +5,7 @@
  *   opening ──► open, in use ⇄ open, unused ── a while, and nothing would be lost ──► closing ──► (none)
  *      └─ it cannot be opened: all who wait for it are refused, and the next one tries again
  */
-import type { JetStreamFailure } from "@amqp/core/ports";
+import { JetStreamUnavailable } from "@amqp/core/ports";
 
 export interface Resource {
   /** Whether closing it while it is unused would lose something. */
@@ -22,10 +22,8 @@ export interface Reference<T> {
 }
 
 /** To a client that logs in now, the broker is unreachable. */
-class Stopping extends Error implements JetStreamFailure {
+class Stopping extends JetStreamUnavailable {
   override readonly name: string = "Stopping";
-  readonly code: number = 0;
-  readonly timeout: boolean = true;
 }
 
 interface Entry<T> {

@@ -67,7 +67,7 @@ function withOffset(message: Stored, offset: bigint): Properties | undefined {
  * See `PropertyCodec.offsetWriter`. Messages with equal properties share one encoding, in which only the offset is
  * replaced.
  */
-export function offsetWriter(): ReturnType<NonNullable<PropertyCodec["offsetWriter"]>> {
+export function offsetWriter(): ReturnType<PropertyCodec["offsetWriter"]> {
   let latest: (Omit<Stored, "body"> & { readonly template: Buffer; readonly at: number }) | undefined;
   return (message, offset) => {
     const { properties, format } = message;

@@ -3,10 +3,8 @@
  * needs no socket, so connections can be tested without one.
  */
 
-import { type Log, type Profile, type Refusal, type RefusalName, refuse, serves, type Traffic } from "@amqp/core/ports";
+import { type Refusal, type RefusalName, refuse, serves, type Traffic } from "@amqp/core/ports";
 import { reworded } from "@amqp/util";
-import type { Authenticator } from "../auth/authenticator.ts";
-import type { CertificateLogin } from "./certificate-name.ts";
 import {
   type ConnectionRegistry,
   originOf,
@@ -14,29 +12,20 @@ import {
   type RegisteredConnection,
 } from "./connection-registry.ts";
 import type { HandshakeResource } from "./handshake-budget.ts";
-import type { Limits } from "./limits.ts";
 import type { LoginRateLimiter } from "./login-rate-limiter.ts";
 import type { AwaitJobs, Protocol, ProtocolConnection, Services } from "./protocol.ts";
 import type { Transport } from "./transport.ts";
 
+/** The members of {@link Services} that are the same for all connections of a port. */
+type PortSettings = Omit<Services, keyof AcceptedConnection | "clusterName">;
+
 /** What the connections of a port share. */
-export interface ConnectionsOptions {
+export interface ConnectionsOptions extends PortSettings {
   readonly protocol: Protocol;
-  readonly authenticator: Authenticator;
-  /** Both of the process, for all of its ports. */
+  /** The registry and the rate limiter belong to the process, and serve all of its ports. */
   readonly registry: ConnectionRegistry;
   readonly rateLimiter: LoginRateLimiter;
-  readonly limits: Limits;
-  readonly log: Log;
-  readonly version: string;
-  readonly product: string;
   readonly clusterName: () => string;
-  readonly profile?: Profile | undefined;
-  readonly anonymousAsGuest?: boolean | undefined;
-  /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
-  readonly certificateLogin?: CertificateLogin | undefined;
-  /** Only these SASL mechanisms log users in. Absent: all. */
-  readonly mechanisms?: readonly string[] | undefined;
 }
 
 export class Connections {
@@ -59,15 +48,15 @@ export class Connections {
    * answer.
    */
   accept(transport: Transport): ProtocolConnection | undefined {
-    const { protocol, registry, limits } = this.#options;
+    const { protocol, registry, rateLimiter: _, clusterName, ...settings } = this.#options;
     const accepted = new AcceptedConnection(`${++this.#accepted}`, transport, this.#options, (released) => {
       this.#connections.delete(accepted);
       this.#ending.add(released);
       void released.finally(() => this.#ending.delete(released));
     });
-    const connection = protocol.accept(transport, accepted);
+    const connection = protocol.accept(transport, Object.assign(accepted, settings, { clusterName: clusterName() }));
     accepted.connection = connection;
-    if (!registry.accepted(accepted, limits)) {
+    if (!registry.accepted(accepted, settings.limits)) {
       connection.drop("too many sockets are open");
       return undefined;
     }
@@ -98,25 +87,12 @@ export class Connections {
 }
 
 /** One connection, as the registry and its protocol see the server. */
-class AcceptedConnection implements Services, RegisteredConnection {
+class AcceptedConnection implements RegisteredConnection {
   readonly id: string;
   readonly origin: string;
-  readonly limits: Limits;
-  readonly log: Log;
-  readonly authenticator: Authenticator;
-  readonly version: string;
-  readonly product: string;
-  readonly clusterName: string;
-  readonly profile?: Profile | undefined;
-  readonly anonymousAsGuest?: boolean | undefined;
-  /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
-  readonly certificateLogin?: CertificateLogin | undefined;
-  /** Only these SASL mechanisms log users in. Absent: all. */
-  readonly mechanisms?: readonly string[] | undefined;
   connection: ProtocolConnection | undefined;
   readonly #transport: Transport;
-  readonly #registry: ConnectionRegistry;
-  readonly #rateLimiter: LoginRateLimiter;
+  readonly #options: ConnectionsOptions;
   readonly #ending: (released: Promise<void>) => void;
   #leave: (() => void) | undefined;
   #traffic: Traffic | undefined;
@@ -130,75 +106,64 @@ class AcceptedConnection implements Services, RegisteredConnection {
     this.id = id;
     this.origin = originOf(transport.remote);
     this.#transport = transport;
-    this.limits = options.limits;
-    this.log = options.log;
-    this.authenticator = options.authenticator;
-    this.version = options.version;
-    this.product = options.product;
-    this.profile = options.profile;
-    this.anonymousAsGuest = options.anonymousAsGuest;
-    this.mechanisms = options.mechanisms;
-    this.certificateLogin = options.certificateLogin;
-    this.clusterName = options.clusterName();
-    this.#registry = options.registry;
-    this.#rateLimiter = options.rateLimiter;
+    this.#options = options;
     this.#ending = ending;
   }
 
   opened(user: string): Refusal | undefined {
-    const opened = this.#registry.opened(this, user, this.limits);
+    const opened = this.#options.registry.opened(this, user, this.#options.limits);
     if (typeof opened !== "function") return opened;
     this.#leave = opened;
-    this.#registry.handshakeEnded(this);
+    this.#options.registry.handshakeEnded(this);
     return undefined;
   }
 
   ending(released: Promise<void>): void {
-    this.#registry.handshakeEnded(this);
+    this.#options.registry.handshakeEnded(this);
     this.#leave?.();
     this.#ending(released);
   }
 
   countTraffic(protocol: ProtocolName): Traffic {
-    this.#traffic = this.#registry.countTraffic(protocol);
+    this.#traffic = this.#options.registry.countTraffic(protocol);
     return this.#traffic;
   }
 
   closed(): void {
-    this.#registry.closed(this);
-    if (this.#traffic !== undefined) this.#registry.trafficEnded(this.#traffic);
+    this.#options.registry.closed(this);
+    if (this.#traffic !== undefined) this.#options.registry.trafficEnded(this.#traffic);
   }
 
   loginDelay(atMost: number, user?: string): number | undefined {
-    return this.#rateLimiter.delay(this.origin, performance.now(), atMost, user);
+    return this.#options.rateLimiter.delay(this.origin, performance.now(), atMost, user);
   }
 
   userRefused(name: RefusalName, user: string): void {
-    this.#registry.userRefused(name, user);
+    this.#options.registry.userRefused(name, user);
   }
 
   charge(resource: HandshakeResource, amount: number): boolean {
-    return this.#registry.charge(this, resource, amount);
+    return this.#options.registry.charge(this, resource, amount);
   }
 
   tokenRefused(): void {
-    this.#registry.loginFailed();
+    this.#options.registry.loginFailed();
   }
 
   loginFailed(...[credentials, knownUser]: Parameters<Services["loginFailed"]>): void {
-    this.#registry.loginFailed(knownUser, this.origin);
-    this.#rateLimiter.failed(this.origin, performance.now(), credentials);
+    this.#options.registry.loginFailed(knownUser, this.origin);
+    this.#options.rateLimiter.failed(this.origin, performance.now(), credentials);
   }
 
   refused(name: RefusalName, text: string = "", { needsProfile }: Pick<Refusal, "needsProfile"> = {}): void {
-    this.#registry.refused(name);
-    if (!needsProfile || serves(this.profile, "all-arguments") || this.#registry.hasAdvisedProfile) return;
+    const { registry, profile, log } = this.#options;
+    registry.refused(name);
+    if (!needsProfile || serves(profile, "all-arguments") || registry.hasAdvisedProfile) return;
     // Frameworks retry such a refusal for ever, and log it quietly.
-    this.#registry.hasAdvisedProfile = true;
-    this.log.warn({ refusal: name }, `a client needs the RabbitMQ profile; this is logged once: ${reworded(text)}`);
+    registry.hasAdvisedProfile = true;
+    log.warn({ refusal: name }, `a client needs the RabbitMQ profile; this is logged once: ${reworded(text)}`);
   }
 
-  /** RegisteredConnection. */
   drop(reason: string): void {
     this.connection?.drop(reason);
     // A socket that lingered would keep the connection's buffers.

@@ -6,6 +6,7 @@
  * one.
  */
 
+import { once } from "node:events";
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { FrontEnd, Log, Profile, TrafficCounts } from "@amqp/core/ports";
 import { reportFailedAssertion, untilDone } from "@amqp/jetstream/util";
@@ -116,9 +117,10 @@ export class Server {
     const serviceBusChannelMax = options.limits?.channelMax ?? DEFAULT_LIMITS.serviceBusChannelMax;
     const limits = { ...DEFAULT_LIMITS, serviceBusChannelMax, ...options.limits };
     this.#rateLimiter ??= new LoginRateLimiter(limits.loginDelay);
+    const { protocols, storedClusterName, ...shared } = this.#options;
     const connections = new Connections({
-      ...this.#options,
-      protocol: byProtocolHeader({ ...this.#options.protocols, others: options.protocols }),
+      ...shared,
+      protocol: byProtocolHeader({ ...protocols, others: options.protocols }),
       registry: this.#registry,
       rateLimiter: this.#rateLimiter,
       limits,
@@ -127,7 +129,7 @@ export class Server {
       mechanisms: options.mechanisms,
       certificateLogin: options.certificateLogin,
       product: options.product ?? "RabbitMQ",
-      clusterName: () => this.#options.storedClusterName?.() ?? options.clusterName ?? "amqp",
+      clusterName: () => storedClusterName?.() ?? options.clusterName ?? "amqp",
     });
     const port: Port = new Port(options, connections, this.#options, {
       forget: () => this.#ports.delete(port),
@@ -386,21 +388,9 @@ export async function findFreePort(host: string, wanted: number = 0): Promise<nu
 }
 
 /** Listens; rejects with the system's error where the port cannot be opened. */
-function bind(server: NetServer, host: string, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const listening = (): void => {
-      server.off("error", failed);
-      resolve();
-    };
-    const failed = (error: Error): void => {
-      server.off("listening", listening);
-      reject(error);
-    };
-    server.once("error", failed);
-    server.once("listening", listening);
-    // After a restart all clients reconnect at once. The kernel caps the backlog (net.core.somaxconn).
-    server.listen({ host, port, backlog: DEFAULT_LIMITS.handshakes });
-  });
+async function bind(server: NetServer, host: string, port: number): Promise<void> {
+  // After a restart all clients reconnect at once. The kernel caps the backlog (net.core.somaxconn).
+  await once(server.listen({ host, port, backlog: DEFAULT_LIMITS.handshakes }), "listening");
 }
 
 /** The port that a server has; undefined where it listens on none. */

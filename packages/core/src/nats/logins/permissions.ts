@@ -18,7 +18,7 @@ import { fittedName } from "@amqp/jetstream/util";
 import { intersects, isSubset } from "@amqp/translator";
 import { nextTurn, retry } from "@amqp/util";
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
-import type { Permissions } from "../../ports/jetstream.ts";
+import { JetStreamUnavailable, type Permissions } from "../../ports/jetstream.ts";
 
 /** An impossible last sequence: the highest that the server can read. */
 const IMPOSSIBLE_SEQUENCE = "18446744073709551615";
@@ -64,7 +64,7 @@ export class NatsPermissions implements Permissions {
     const block = headers();
     block.set("Nats-Expected-Last-Subject-Sequence", IMPOSSIBLE_SEQUENCE);
     const target = this.#keySubject(key);
-    return await this.#denied(target, this.#ask(target, "", block));
+    return await this.#denied(target, this.#ask(target, block));
   }
 
   async read(queue: string): Promise<string | undefined> {
@@ -104,7 +104,7 @@ export class NatsPermissions implements Permissions {
   }
 
   async #readInfo(filter: string): Promise<UserInfo> {
-    const answer = await this.#ask("$SYS.REQ.USER.INFO", "").catch((cause: unknown) => {
+    const answer = await this.#ask("$SYS.REQ.USER.INFO").catch((cause: unknown) => {
       throw new PermissionUnknown(`${filter}: NATS did not report the permissions of this login`, { cause });
     });
     return answer.json<UserInfo>();
@@ -147,14 +147,10 @@ export class NatsPermissions implements Permissions {
     }
   }
 
-  #ask(subject: string, payload: string, block?: MsgHdrs): Promise<Msg> {
+  #ask(subject: string, block?: MsgHdrs): Promise<Msg> {
     const { connection, timeoutMs } = this.#options;
     const options = { timeout: ATTEMPT_TIMEOUT_MS, ...(block && { headers: block }) };
-    return retry(() => connection.request(subject, payload, options), {
-      delayMs: 0,
-      timeoutMs,
-      shouldRetry: isTimeout,
-    });
+    return retry(() => connection.request(subject, "", options), { delayMs: 0, timeoutMs, shouldRetry: isTimeout });
   }
 }
 
@@ -165,8 +161,6 @@ function permits({ data }: UserInfo, filter: string): boolean {
 }
 
 /** No answer: treated as any other timeout of JetStream. */
-class PermissionUnknown extends Error {
+class PermissionUnknown extends JetStreamUnavailable {
   override readonly name: string = "PermissionUnknown";
-  readonly code: number = 0;
-  readonly timeout: boolean = true;
 }

@@ -6,6 +6,7 @@ import { bucketSpec } from "@amqp/topology";
 export interface DeploymentOptions extends Deployment {
   /** The first token of every subject of the message stream. */
   readonly root: string;
+  /** If it is undefined, an existing stream keeps its number of replicas. */
   readonly replicas?: number | undefined;
   readonly maxBytes?: number | undefined;
   /** The store directory of a NATS server on this machine, whose capacity is therefore known. */
