@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalVirtualHost } from "@amqp/core";
 import type { Client, QueueSpec, Route } from "@amqp/core/ports";
 import { fake } from "@amqp/harness/fake.ts";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { GuardedVirtualHost } from "../../src/auth/users/guarded-virtual-host.ts";
 import { Rights } from "../../src/auth/users/rights.ts";
 import type { User } from "../../src/auth/users/user.ts";
@@ -270,4 +270,13 @@ describe("without a lease", () => {
   it("an operation fails if none comes in time", async () => {
     await expect(lapsedGuard(20).guard.deleteExchange("x", fake({}))).rejects.toThrow("rights are unknown");
   });
+});
+
+it("passes the options of a browser's read on", async () => {
+  const read = vi.fn(async () => []);
+  const host = fake<LocalVirtualHost>({ holdsLease: true, browse: async () => ({ read }) });
+  const guard = new GuardedVirtualHost({ host, root: host, leaseTimeoutMs: 0, usage: fake({}) }, rightsOf(ALL));
+  const browser = await guard.browse(client, "q");
+  if ("read" in browser) await browser.read(1, { withExpired: true });
+  expect(read).toHaveBeenCalledWith(1, { withExpired: true });
 });
