@@ -31,6 +31,7 @@ it.each([
   [{ ...FROM_NATS, "src-prefetch-count": 1 }, "is not a key"],
   [{ ...FROM_NATS, "dest-publish-properties": { colour: "red" } }, "'colour' is not a message property"],
   [{ ...FROM_NATS, "dest-publish-properties": { expiration: "soon" } }, "expiration must be a number"],
+  [{ ...FROM_NATS, "dest-publish-properties": { priority: "3" } }, "priority must be a number"],
   [{ ...TO_NATS, "src-queue": undefined }, "src-queue or src-exchange is missing"],
   [{ ...TO_NATS, "src-exchange": "" }, "cannot be the default exchange"],
   [{ ...TO_NATS, "src-exchange-key": "#" }, "src-exchange-key needs src-exchange"],

@@ -26,7 +26,8 @@ export function propertiesFromJson({ headers, timestamp, ...others }: JsonObject
   const named = Object.entries(others).map(([name, value]) => {
     const property = toPropertyName(name);
     const isText = PROPERTIES.some(([known, type]) => known === property && type === "shortstr");
-    if (isText && value !== undefined && typeof value !== "string") throw new RangeError(`${name} must be a string`);
+    const expected = isText ? "string" : "number";
+    if (value !== undefined && typeof value !== expected) throw new RangeError(`${name} must be a ${expected}`);
     return [property, value];
   });
   return encodeProperties({
