@@ -2,7 +2,7 @@
 
 import { randomOf } from "@amqp/harness/random.ts";
 import { expect, it } from "vitest";
-import type { Range } from "../src/ports/checkpoint.ts";
+import type { Range } from "../src/ports/records/checkpoint.ts";
 import { RecentMessages, toPulled } from "../src/reader/recent.ts";
 import { Sequences } from "../src/reader/sequences.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { consumerFields, shownName } from "../src/ports/shown-name.ts";
+import { consumerFields, shownName } from "../src/ports/records/shown-name.ts";
 
 it("shows a priority level as its queue, and never with a tab", () => {
   const name = "priority-3=097";

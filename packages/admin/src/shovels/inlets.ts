@@ -2,7 +2,7 @@
  * An inlet gives a NATS publisher every route of an exchange. It has three parts of the same name: a fanout exchange, a
  * queue, and a shovel from that queue to the exchange. The shovel is created first, because it proves that the other
  * two belong to an inlet. A guard in the virtual host's settings protects the queue and the exchange
- * (`core/src/ports/inlets.ts`).
+ * (`core/src/ports/records/inlets.ts`).
  */
 import { isDeepStrictEqual } from "node:util";
 import { type InletGuard, inletGuardChange, inletGuardsIn, isRefusal, type Refusal } from "@amqp/core/ports";

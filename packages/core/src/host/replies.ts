@@ -7,8 +7,8 @@
 import { natsNow } from "@amqp/jetstream/util";
 import { uniqueId } from "../gateways/gateway-lease.ts";
 import type { Reply, ReplyReceiver, ReplyTransport } from "../gateways/rpc.ts";
-import type { DiscardRecorder } from "../ports/discards.ts";
 import type { Delivery } from "../ports/message.ts";
+import type { DiscardRecorder } from "../ports/reporting/discards.ts";
 import { isReplyAddress, REPLY_TO, type Subscriber } from "../ports/virtual-host.ts";
 
 const PREFIX = `${REPLY_TO}.`;

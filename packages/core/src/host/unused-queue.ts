@@ -3,7 +3,7 @@
  * costs seven requests.
  */
 import type { Queue } from "@amqp/topology";
-import { usesReader } from "../ports/queue-storage.ts";
+import { usesReader } from "../ports/records/queue-storage.ts";
 import { isCheapToSearch } from "../reader/seek.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { LocalGateway } from "./local-gateway.ts";

@@ -10,8 +10,8 @@ import { type Binding, type Interval, living, type Queue } from "@amqp/topology"
 import { isFault, isWord, toFilters, toName } from "@amqp/translator";
 import { serves } from "../ports/behaviours.ts";
 import { type ConsumerState, ELECTION_TIMEOUT_MS } from "../ports/jetstream.ts";
-import { storageOf } from "../ports/queue-storage.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { storageOf } from "../ports/records/queue-storage.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 import { anyAbove } from "../storage/stream-search.ts";
 import type { IntervalCloser } from "./bindings/bindings.ts";
 import { Rebinds } from "./bindings/rebinds.ts";

@@ -8,7 +8,7 @@ import { TaskStatus } from "@amqp/jetstream/util";
 import type { Queue, Topology } from "@amqp/topology";
 import { NotLeading } from "../gateways/leader-election.ts";
 import { needsWatching } from "../policies/effective.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 import type { Verdict } from "../ports/verdict.ts";
 import type { LeaderContext } from "./context.ts";
 import { ExpiringQueues } from "./expiring-queues.ts";

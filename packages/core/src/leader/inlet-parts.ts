@@ -1,7 +1,7 @@
 /** Refuses the deletions that would make an inlet lose the messages that NATS has confirmed. */
 import { toName } from "@amqp/translator";
 import { serves } from "../ports/behaviours.ts";
-import { inletGuardOf } from "../ports/inlets.ts";
+import { inletGuardOf } from "../ports/records/inlets.ts";
 import { type Refusal, refuse } from "../refusals.ts";
 import type { LeaderContext } from "./context.ts";
 

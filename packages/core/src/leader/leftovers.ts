@@ -4,8 +4,8 @@
  */
 import type { Queue } from "@amqp/topology";
 import { within } from "@amqp/util";
-import { usesReader } from "../ports/queue-storage.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { usesReader } from "../ports/records/queue-storage.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 import { holdsAny } from "../storage/stream-search.ts";
 import type { LeaderContext } from "./context.ts";
 

@@ -5,7 +5,7 @@ import { effectiveOfQueue } from "../policies/effective.ts";
 import { PatternTooSlow } from "../policies/patterns.ts";
 import { serves } from "../ports/behaviours.ts";
 import { type CreatedConsumer, isUnanswered } from "../ports/jetstream.ts";
-import { storageOf, usesReader } from "../ports/queue-storage.ts";
+import { storageOf, usesReader } from "../ports/records/queue-storage.ts";
 import { endsWithBroker, type QueueSpec } from "../ports/specs.ts";
 import type { Verdict } from "../ports/verdict.ts";
 import { isRefusal, type Refusal, refuse } from "../refusals.ts";

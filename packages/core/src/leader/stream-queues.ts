@@ -6,7 +6,7 @@
 import { natsNow } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { ELECTION_TIMEOUT_MS, isRejection, StreamRefused } from "../ports/jetstream.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 import type { LeaderContext } from "./context.ts";
 
 export async function createStream(

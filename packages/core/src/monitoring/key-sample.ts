@@ -1,6 +1,6 @@
 /** Samples the routing keys of one exchange between two health checks. A publish costs one lookup. */
 import { CacheShare } from "@amqp/util";
-import type { DescribedConnection, PublishedKey } from "../ports/reports.ts";
+import type { DescribedConnection, PublishedKey } from "../ports/reporting/reports.ts";
 import { toPublisher } from "./discards.ts";
 
 /** Unroutable keys have as many places again. */

@@ -6,7 +6,7 @@ import type { Queue } from "@amqp/topology";
 import { FilterIndex } from "@amqp/translator";
 import { emptyUpTo, toReaderState } from "../gateways/reader-states.ts";
 import type { ConsumerState } from "../ports/jetstream.ts";
-import { usesReader } from "../ports/queue-storage.ts";
+import { usesReader } from "../ports/records/queue-storage.ts";
 import { readConsumerState } from "../storage/consumer-state.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { MonitoringContext } from "./context.ts";

@@ -7,7 +7,7 @@ import type { Handover, Queue } from "@amqp/topology";
 import { backoffMs } from "@amqp/util";
 import type { Ownership } from "../gateways/rpc.ts";
 import { JetStreamUnavailable } from "../ports/jetstream.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 import { pause } from "./clock.ts";
 import { encodeFrame, type Frame, GONE, Link, TO_GATEWAY } from "./link.ts";
 import { Session } from "./owner/gateways.ts";

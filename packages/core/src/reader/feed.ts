@@ -6,6 +6,7 @@
  */
 import type { Topology } from "@amqp/topology";
 import { matches } from "@amqp/translator";
+import type { StoredMessage } from "../ports/jetstream.ts";
 import {
   type Checkpoint,
   isInQueue,
@@ -13,8 +14,7 @@ import {
   NO_CHECKPOINT,
   type Range,
   type ReaderPosition,
-} from "../ports/checkpoint.ts";
-import type { StoredMessage } from "../ports/jetstream.ts";
+} from "../ports/records/checkpoint.ts";
 import type { Lane } from "./lane.ts";
 import { Sequences } from "./sequences.ts";
 

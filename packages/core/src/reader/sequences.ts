@@ -1,5 +1,5 @@
 /** An ascending list of sequences, stored as runs. A backlog without other messages in between takes two numbers. */
-import type { Range } from "../ports/checkpoint.ts";
+import type { Range } from "../ports/records/checkpoint.ts";
 
 export class Sequences {
   length: number = 0;

@@ -7,7 +7,7 @@
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import { UsualDuration } from "@amqp/util";
 import type { StreamState, TrimmedStream } from "../ports/jetstream.ts";
-import { consumerFields } from "../ports/shown-name.ts";
+import { consumerFields } from "../ports/records/shown-name.ts";
 import { checkpointSubject, isCheckpointSubject } from "../storage/checkpoints.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import { recordsLike } from "../storage/transaction.ts";

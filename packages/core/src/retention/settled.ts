@@ -8,7 +8,7 @@
 import { TaskStatus } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
 import type { ConsumerState, Held, StoredMessage, StreamState, TrimmedStream } from "../ports/jetstream.ts";
-import { consumerFields } from "../ports/shown-name.ts";
+import { consumerFields } from "../ports/records/shown-name.ts";
 import type { RetentionContext } from "./context.ts";
 import type { WantedInterval } from "./removable.ts";
 import type { RetentionView } from "./view.ts";

@@ -3,7 +3,7 @@ import type { Queue, Topology } from "@amqp/topology";
 import type { LeaderOperations } from "../gateways/rpc.ts";
 import type { Log } from "../logger.ts";
 import { levelName, maxPriority, ownPriority } from "../policies/priorities.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 import type { Wait } from "./waiting-publishes.ts";
 
 /** How long messages keep the default priority after NATS refused a level's consumer. */

@@ -3,9 +3,9 @@
 import type { Queue, Topology } from "@amqp/topology";
 import { implicitFilter, toName } from "@amqp/translator";
 import { Count } from "@amqp/util";
-import { DeadLetterShare } from "../ports/dead-letter-share.ts";
 import type { LoginJetStream, PublishSink, QueueStream } from "../ports/jetstream.ts";
-import { SinkWrapper } from "../ports/sink-wrapper.ts";
+import { DeadLetterShare } from "../ports/publishing/dead-letter-share.ts";
+import { SinkWrapper } from "../ports/publishing/sink-wrapper.ts";
 
 const WINDOW_BYTES: number = 8 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 1_024;

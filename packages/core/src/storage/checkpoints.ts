@@ -10,9 +10,9 @@ import { createHmac, randomBytes } from "node:crypto";
 import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { Queue } from "@amqp/topology";
 import { ROOT } from "@amqp/translator";
-import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../ports/checkpoint.ts";
 import type { StreamReader, WholeMessage } from "../ports/jetstream.ts";
-import type { QueueStorage } from "../ports/queue-storage.ts";
+import { type Checkpoint, merged, NO_CHECKPOINT, type Range } from "../ports/records/checkpoint.ts";
+import type { QueueStorage } from "../ports/records/queue-storage.ts";
 import { OWN_STREAM_ROOT } from "./tenant.ts";
 
 /** No exchange has this name, since none contains a `$`. */

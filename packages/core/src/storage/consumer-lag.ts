@@ -5,7 +5,7 @@
 
 import { sleep } from "@amqp/util";
 import { JetStreamUnavailable, type StreamReader } from "../ports/jetstream.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 
 const MAX_PAUSE_MS = 250;
 /** A search that took longer included an election of the consumer's own: its new leader gets as much time again. */

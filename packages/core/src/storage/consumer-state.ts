@@ -1,8 +1,8 @@
 import type { Queue, ServerRun, Topology } from "@amqp/topology";
 import { atMost } from "@amqp/util";
 import { type ConsumerState, type JetStream, JetStreamUnavailable } from "../ports/jetstream.ts";
-import { isUnreplicated, storageOf } from "../ports/queue-storage.ts";
-import { shownName } from "../ports/shown-name.ts";
+import { isUnreplicated, storageOf } from "../ports/records/queue-storage.ts";
+import { shownName } from "../ports/records/shown-name.ts";
 
 const USUAL_ANSWER_MS = 100;
 

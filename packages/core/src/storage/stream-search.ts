@@ -9,8 +9,8 @@
 import { type Interval, MAX_FILTERED_BINDINGS, type Queue, type Topology, withoutPurged } from "@amqp/topology";
 import { antichain, implicitFilter, isFault, isSubset, toFilters, toName } from "@amqp/translator";
 import { sleep } from "@amqp/util";
-import { type Checkpoint, isInQueue, NO_CHECKPOINT } from "../ports/checkpoint.ts";
 import { JetStreamUnavailable, type StoredMessage, type StreamReader } from "../ports/jetstream.ts";
+import { type Checkpoint, isInQueue, NO_CHECKPOINT } from "../ports/records/checkpoint.ts";
 
 /** The part of the topology that knows a queue's bindings. */
 export type QueueBindings = Pick<Topology, "root" | "bindingsOf" | "filters">;

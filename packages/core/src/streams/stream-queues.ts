@@ -10,7 +10,7 @@ import { childLogger, type Log } from "../logger.ts";
 import type { Credit, CreditWaiter } from "../ports/credit.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../ports/jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../ports/message.ts";
-import type { QueueCounters } from "../ports/reports.ts";
+import type { QueueCounters } from "../ports/reporting/reports.ts";
 import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
 import { QueueTraffic } from "../queue/client/traffic.ts";
 import type { AlarmLabels } from "../util/alarms.ts";

@@ -2,7 +2,7 @@
 import { toWord } from "@amqp/translator";
 import type { Log } from "../logger.ts";
 import type { DelayStream, PulledMessage } from "../ports/jetstream.ts";
-import type { DelayedQuery, DelayedReport, WaitingMessage } from "../ports/reports.ts";
+import type { DelayedQuery, DelayedReport, WaitingMessage } from "../ports/reporting/reports.ts";
 import { type DelayedAddress, decodeDelayed } from "../routing/delayed.ts";
 import { Tail } from "./tail.ts";
 

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type Checkpoint, isSettled, merged, NO_CHECKPOINT, settledUpTo } from "../../src/ports/checkpoint.ts";
+import { type Checkpoint, isSettled, merged, NO_CHECKPOINT, settledUpTo } from "../../src/ports/records/checkpoint.ts";
 import { CheckpointPace } from "../../src/queue/checkpoint-pace.ts";
 import { SYSTEM_CLOCK } from "../../src/queue/clock.ts";
 import { Progress } from "../../src/queue/state/progress.ts";

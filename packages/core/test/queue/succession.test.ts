@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { fake, quietLog } from "@amqp/harness/fake.ts";
 import { describe, expect, it, vi } from "vitest";
 import { Crashes } from "../../src/gateways/crashes.ts";
-import { NO_CHECKPOINT, type Range } from "../../src/ports/checkpoint.ts";
+import { NO_CHECKPOINT, type Range } from "../../src/ports/records/checkpoint.ts";
 import { UnstoredSettlements } from "../../src/queue/client/unstored.ts";
 import { CheckpointWriter } from "../../src/queue/owner/checkpoint-writer.ts";
 import { DyingEntries } from "../../src/queue/owner/dying-entries.ts";

@@ -2,8 +2,8 @@
 
 import { fake } from "@amqp/harness/fake.ts";
 import { describe, expect, it, vi } from "vitest";
-import { NO_CHECKPOINT } from "../../src/ports/checkpoint.ts";
 import type { PullSink } from "../../src/ports/jetstream.ts";
+import { NO_CHECKPOINT } from "../../src/ports/records/checkpoint.ts";
 import { sendDeferred, Takeover } from "../../src/queue/owner/consumer/takeover.ts";
 import { takeOver } from "../../src/queue/owner/reader/takeover.ts";
 import type { Entry } from "../../src/queue/state/entities.ts";

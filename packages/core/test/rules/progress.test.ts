@@ -2,9 +2,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
-import { DeadLetterShare } from "../../src/ports/dead-letter-share.ts";
 import type { PublishSink } from "../../src/ports/jetstream.ts";
-import { PublishTurn } from "../../src/ports/publish-turn.ts";
+import { DeadLetterShare } from "../../src/ports/publishing/dead-letter-share.ts";
+import { PublishTurn } from "../../src/ports/publishing/publish-turn.ts";
 
 it("dead letters take half of the window and one more, and there is room when all are answered", async () => {
   const property = fc.asyncProperty(fc.array(fc.nat(700), { maxLength: 60 }), fc.nat(), async (sizes, pick) => {

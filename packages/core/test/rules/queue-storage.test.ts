@@ -1,6 +1,6 @@
 // Each record that a release has written names one kind of storage.
 import { expect, it } from "vitest";
-import { countsAsReplicated, storageOf } from "../../src/ports/queue-storage.ts";
+import { countsAsReplicated, storageOf } from "../../src/ports/records/queue-storage.ts";
 
 it.for([
   [{}, "replicated", true],

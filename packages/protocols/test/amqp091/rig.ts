@@ -3,7 +3,7 @@
 
 import { decodeMethod, FrameDecoder, FrameType, type Method, methodFrame, PROTOCOL_HEADER } from "@amqp/codec";
 import { checkLogged, fake, quietLog, real } from "@amqp/harness/fake.ts";
-import type { Inspector } from "../../../core/src/ports/reports.ts";
+import type { Inspector } from "../../../core/src/ports/reporting/reports.ts";
 import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
 import { refuse } from "../../../core/src/refusals.ts";
 import { amqp091, type Connection } from "../../src/amqp091/connection.ts";

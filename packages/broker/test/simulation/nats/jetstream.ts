@@ -2,7 +2,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { ELECTION_TIMEOUT_MS } from "@amqp/jetstream";
-import { DeadLetterShare } from "../../../../core/src/ports/dead-letter-share.ts";
 import type {
   CreatedConsumer,
   JetStream,
@@ -12,6 +11,7 @@ import type {
   SideStreams,
   TrimmedStream,
 } from "../../../../core/src/ports/jetstream.ts";
+import { DeadLetterShare } from "../../../../core/src/ports/publishing/dead-letter-share.ts";
 import { heardNatsTime } from "../../../../jetstream/src/util/nats-time.ts";
 import { at, time } from "../time.ts";
 import { type Find, readsBehindLeaf } from "./leaf.ts";

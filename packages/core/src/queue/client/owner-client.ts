@@ -4,7 +4,7 @@
  */
 import type { Queue } from "@amqp/topology";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
-import { shownName } from "../../ports/shown-name.ts";
+import { shownName } from "../../ports/records/shown-name.ts";
 import { ConsumerMissing } from "../../storage/consumer-state.ts";
 import type { Claim, ClaimContext } from "../claim.ts";
 import { pause } from "../clock.ts";

@@ -4,7 +4,7 @@
  */
 
 import { Fetch, JetStreamUnavailable, type PulledMessage } from "../../ports/jetstream.ts";
-import { shownName } from "../../ports/shown-name.ts";
+import { shownName } from "../../ports/records/shown-name.ts";
 import type { OwnerParts } from "./parts.ts";
 import type { LevelStorage } from "./storage.ts";
 

@@ -4,7 +4,7 @@
  */
 import { TaskStatus } from "@amqp/jetstream/util";
 import { JetStreamUnavailable, type PublishOutcome } from "../../ports/jetstream.ts";
-import { shownName } from "../../ports/shown-name.ts";
+import { shownName } from "../../ports/records/shown-name.ts";
 import { checkpointSubject, encodeCheckpoint } from "../../storage/checkpoints.ts";
 import { pause } from "../clock.ts";
 import type { Level } from "../state/view.ts";

@@ -4,7 +4,7 @@
  */
 import { TaskStatus } from "@amqp/jetstream/util";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
-import { shownName } from "../../ports/shown-name.ts";
+import { shownName } from "../../ports/records/shown-name.ts";
 import { bytesOf, type DeliverEvent, type OwnerEvent } from "../protocol.ts";
 import { Gateway as JoinedGateway } from "../state/entities.ts";
 import type { Gateway } from "../state/view.ts";

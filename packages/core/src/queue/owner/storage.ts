@@ -3,8 +3,8 @@
  * consumer, and `reader/` on the gateway's reader.
  */
 
-import type { ReaderPosition } from "../../ports/checkpoint.ts";
 import type { Settlement } from "../../ports/jetstream.ts";
+import type { ReaderPosition } from "../../ports/records/checkpoint.ts";
 import type { Entry, Level } from "../state/view.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import type { Membership } from "./membership.ts";

@@ -2,8 +2,8 @@
  * What the state of a queue consists of: messages in priority levels, and the consumers and gateways that hold them.
  */
 import { Fifo } from "@amqp/util";
-import type { DiscardedMessage } from "../../ports/discards.ts";
 import type { DeathReason, Properties } from "../../ports/message.ts";
+import type { DiscardedMessage } from "../../ports/reporting/discards.ts";
 import type { ConsumerSpec, Message } from "../protocol.ts";
 import { Backlog } from "./backlog.ts";
 import { Progress } from "./progress.ts";

@@ -10,8 +10,8 @@ import {
   NO_CHECKPOINT,
   type Range,
   settledUpTo,
-} from "../../ports/checkpoint.ts";
-import { storageOf } from "../../ports/queue-storage.ts";
+} from "../../ports/records/checkpoint.ts";
+import { storageOf } from "../../ports/records/queue-storage.ts";
 
 /** A checkpoint is void once either of these has changed. */
 interface History {

@@ -4,7 +4,6 @@
  */
 
 import { TaskStatus } from "@amqp/jetstream/util";
-import type { Range } from "../../../ports/checkpoint.ts";
 import {
   type ConsumerState,
   isUnanswered,
@@ -13,8 +12,9 @@ import {
   type PulledMessage,
   type Settlement,
 } from "../../../ports/jetstream.ts";
-import { storageOf } from "../../../ports/queue-storage.ts";
-import { shownName } from "../../../ports/shown-name.ts";
+import type { Range } from "../../../ports/records/checkpoint.ts";
+import { storageOf } from "../../../ports/records/queue-storage.ts";
+import { shownName } from "../../../ports/records/shown-name.ts";
 import { ConsumerMissing } from "../../../storage/consumer-state.ts";
 import { pause } from "../../clock.ts";
 import type { Entry, Level } from "../../state/view.ts";

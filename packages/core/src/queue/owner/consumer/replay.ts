@@ -2,9 +2,10 @@
  * Prepares the takeover of a consumer that NATS keeps in memory, and may therefore have lost and the leader have
  * rebuilt.
  */
-import { type Checkpoint, isSettled, lastSettled, settledUpTo } from "../../../ports/checkpoint.ts";
+
 import type { ConsumerState, PulledMessage } from "../../../ports/jetstream.ts";
-import { storageOf } from "../../../ports/queue-storage.ts";
+import { type Checkpoint, isSettled, lastSettled, settledUpTo } from "../../../ports/records/checkpoint.ts";
+import { storageOf } from "../../../ports/records/queue-storage.ts";
 import { readCheckpoint } from "../../../storage/checkpoints.ts";
 import { ConsumerMissing } from "../../../storage/consumer-state.ts";
 import type { Level } from "../../state/view.ts";

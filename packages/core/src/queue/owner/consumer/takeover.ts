@@ -1,6 +1,6 @@
-import { lastSettled } from "../../../ports/checkpoint.ts";
 import { type ConsumerState, Fetch, JetStreamUnavailable, type PulledMessage } from "../../../ports/jetstream.ts";
-import { shownName } from "../../../ports/shown-name.ts";
+import { lastSettled } from "../../../ports/records/checkpoint.ts";
+import { shownName } from "../../../ports/records/shown-name.ts";
 import { ConsumerMissing, readConsumerState } from "../../../storage/consumer-state.ts";
 import { anyAbove } from "../../../storage/stream-search.ts";
 import { readCommitted } from "../../../storage/transaction.ts";

@@ -7,7 +7,7 @@
  */
 
 import { dropHeadLimit } from "../../../policies/effective.ts";
-import type { Checkpoint } from "../../../ports/checkpoint.ts";
+import type { Checkpoint } from "../../../ports/records/checkpoint.ts";
 import type { Level } from "../../state/view.ts";
 import type { CheckpointWriter } from "../checkpoint-writer.ts";
 import type { OwnerParts } from "../parts.ts";

@@ -4,9 +4,9 @@
  * gateways have reported.
  */
 import { TaskStatus } from "@amqp/jetstream/util";
-import { settledUpTo } from "../../../ports/checkpoint.ts";
 import { JetStreamUnavailable, type PulledMessage } from "../../../ports/jetstream.ts";
-import { shownName } from "../../../ports/shown-name.ts";
+import { settledUpTo } from "../../../ports/records/checkpoint.ts";
+import { shownName } from "../../../ports/records/shown-name.ts";
 import type { Feed } from "../../../reader/feed.ts";
 import { toPulled } from "../../../reader/recent.ts";
 import { readCheckpoint } from "../../../storage/checkpoints.ts";

@@ -1,5 +1,5 @@
 /** Stands in for a publisher's sink, to act before or after that sink is told an outcome. */
-import type { PublishSink } from "./jetstream.ts";
+import type { PublishSink } from "../jetstream.ts";
 
 export class SinkWrapper implements PublishSink {
   readonly #sink: PublishSink;

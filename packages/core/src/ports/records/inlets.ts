@@ -6,7 +6,7 @@
  */
 import type { Settings, Topology } from "@amqp/topology";
 import { toName, toWord } from "@amqp/translator";
-import type { SettingsChange } from "./settings-change.ts";
+import type { SettingsChange } from "../settings-change.ts";
 
 const COMPONENT = "nats-inlet";
 

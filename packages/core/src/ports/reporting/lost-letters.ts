@@ -1,7 +1,7 @@
 /** Accounts for the dead letters that a deletion or a purge removes before they are stored. */
-import type { Log } from "../logger.ts";
+import type { Log } from "../../logger.ts";
+import { shownName } from "../records/shown-name.ts";
 import type { DiscardRecorder } from "./discards.ts";
-import { shownName } from "./shown-name.ts";
 
 /** `messages` is null if their number is unknown. */
 export function reportLostLetters(

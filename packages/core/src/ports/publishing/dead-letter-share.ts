@@ -3,7 +3,7 @@
  * have no socket that could pause. Without this limit they would keep the window full, and every client would wait
  * behind all of them.
  */
-import type { PublishSink } from "./jetstream.ts";
+import type { PublishSink } from "../jetstream.ts";
 import { SinkWrapper } from "./sink-wrapper.ts";
 
 /** It must be below the part at which clients resume. */

@@ -3,7 +3,7 @@
  * A settled message stays settled, so a checkpoint that is old, late or missing loses nothing.
  */
 import type { Topology } from "@amqp/topology";
-import type { ConsumerState } from "./jetstream.ts";
+import type { ConsumerState } from "../jetstream.ts";
 
 /** The sequences above the first number, up to the second. */
 export type Range = readonly [above: number, until: number];

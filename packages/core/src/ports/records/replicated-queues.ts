@@ -4,7 +4,7 @@
  * create queues at the same moment can exceed the limit by those.
  */
 import type { Bucket, Entry } from "@amqp/topology";
-import { deriveBucket } from "../util/derive-bucket.ts";
+import { deriveBucket } from "../../util/derive-bucket.ts";
 import { countsAsReplicated } from "./queue-storage.ts";
 
 const QUEUE_KEY = /^(o\.[^.]+\.)?q\.[^.]+$/;

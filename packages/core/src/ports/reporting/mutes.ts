@@ -3,7 +3,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Settings } from "@amqp/topology";
-import type { SettingsChange } from "./settings-change.ts";
+import type { SettingsChange } from "../settings-change.ts";
 
 const COMPONENT = "muted-warning";
 /** Earlier releases delete a mute of the first component if it names no object. */

@@ -3,7 +3,7 @@
  * leader writes them: in `queue-lifecycle.ts`, `conversion.ts` and `consumer-restorer.ts`.
  */
 import type { QueueRecord, ServerRun } from "@amqp/topology";
-import { endsWithBroker, type QueueKind } from "./specs.ts";
+import { endsWithBroker, type QueueKind } from "../specs.ts";
 
 interface Stored<Kind extends string, Epoch extends string | undefined> {
   readonly kind: Kind;

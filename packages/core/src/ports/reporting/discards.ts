@@ -1,5 +1,5 @@
 /** The ways in which a message can end without a consumer, and the reports on them. */
-import type { DeathReason, MessageFormat, Properties } from "./message.ts";
+import type { DeathReason, MessageFormat, Properties } from "../message.ts";
 
 /** Why a queue, an exchange or a Service Bus entity gave a message up. */
 export type DiscardReason =

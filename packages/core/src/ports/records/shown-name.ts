@@ -1,7 +1,7 @@
 /** Queues and exchanges are stored under escaped names. Logs and errors use the names that clients declared. */
 import type { Queue } from "@amqp/topology";
 import { toName } from "@amqp/translator";
-import { splitConsumerName } from "./jetstream.ts";
+import { splitConsumerName } from "../jetstream.ts";
 
 /** A priority level is shown as its queue. Without its record, only the name of its consumer is known. */
 export function shownName(stored: string | Pick<Queue, "name" | "level">): string {
