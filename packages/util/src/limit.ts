@@ -1,4 +1,4 @@
-/** Bounded concurrency. */
+/** Limits how many tasks run at once. */
 import { Fifo } from "./fifo.ts";
 
 /** Tasks of high priority can arrive for ever, so one of low priority starts after so many of them. */

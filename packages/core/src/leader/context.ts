@@ -35,7 +35,7 @@ export interface LeaderContext extends RetentionContext {
   /** The prefix of a tenant's keys in the whole bucket. */
   readonly keyPrefix?: string | undefined;
   readonly discards: DiscardRecorder;
-  /** The same on every gateway. */
+  /** All gateways have the same rule for names. */
   readonly names: NameRule;
   readonly profile: Profile;
 }

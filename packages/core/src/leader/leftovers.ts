@@ -53,7 +53,7 @@ export function reportLeftovers(
 ): void {
   if (messages === 0 || level !== undefined) return;
   const outcome = hasExpired && policy?.deadLetter !== undefined ? "dead_letter_queue_expired" : "dropped";
-  discards?.record({ kind: "queue", name, reason: "deleted", outcome, messages });
+  discards.record({ kind: "queue", name, reason: "deleted", outcome, messages });
   const fields = { queue: shownName(name), messages };
   if (hasExpired) log.warn(fields, "a queue has expired, and its messages were dropped");
   else log.debug(fields, "a temporary queue has ended, and its messages were dropped");

@@ -130,9 +130,10 @@ describe.for(["stored", "unknown", "full", "refused", "denied"] as const)(
       };
       const letters = new DeadLetterPublisher(
         fake(topology),
-        fake({ toRoute: () => ({}), publishToAll }),
+        fake({ toRoute: () => ({}), publishToAll, queuesFor: () => [] }),
         fake(codec),
         fake({}),
+        fake({ record: vi.fn() }),
       );
       const isHeld = () => publishToAll.mock.calls.length === 0;
       const source = { isHeld, isHandedOver: () => false, refused() {} };

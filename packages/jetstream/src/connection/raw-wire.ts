@@ -166,12 +166,10 @@ export class RawWire implements Wire, SplitterListener {
     this.#protocol.transport.socket?.destroy();
   }
 
-  /** SplitterListener. */
   handlerOf(sid: number): FrameHandler | undefined {
     return this.#handlers.get(sid);
   }
 
-  /** SplitterListener. */
   rest(octets: Buffer): void {
     this.#parser.parse(octets);
   }

@@ -12,7 +12,7 @@ export type BrowsedMessage = StoredMessage & { readonly head: Buffer };
 
 /** A filter that matched many subjects at its last batch. */
 interface WideFilter {
-  /** An estimate. */
+  /** The estimated number of subjects that it matches. */
   readonly subjects: number;
   /** No earlier message matches. A read that starts here spares NATS a search of all subjects for the first one. */
   readonly first: number;

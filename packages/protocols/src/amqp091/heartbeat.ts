@@ -23,7 +23,7 @@ export class Heartbeat {
     this.#unresponsive = unresponsive;
   }
 
-  /** Octets came. */
+  /** Notes that the client has sent something. */
   received(): void {
     this.#lastReceived = performance.now();
   }

@@ -46,7 +46,7 @@ export class RefCounted<T extends Resource> {
     this.#linger = linger;
   }
 
-  /** Open resources. */
+  /** The number of open resources. */
   get size(): number {
     return this.#all.size;
   }

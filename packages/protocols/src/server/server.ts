@@ -262,13 +262,12 @@ class Port implements Listening, FrontEnd {
     clearTimeout(timer);
   }
 
-  /** FrontEnd: each login is told by its own virtual host. */
+  /** A port ignores this and {@link writable}, because each login is told by its own virtual host. */
   blocked(): void {}
 
-  /** FrontEnd: as above. */
   writable(): void {}
 
-  /** FrontEnd: nobody can be served. */
+  /** Closes the port and its connections, because nobody can be served. */
   closing(reason: string): void {
     if (this.#isServing && !this.#isClosed) {
       this.#isServing = false;
@@ -278,7 +277,7 @@ class Port implements Listening, FrontEnd {
     this.#connections.closeAll(reason);
   }
 
-  /** FrontEnd: clients can be served again. */
+  /** Opens the port again, because clients can be served. */
   serving(): void {
     if (this.#isServing || this.#isClosed) return;
     this.#isServing = true;

@@ -2,12 +2,12 @@
 
 import { decodeProperties, encodeProperties, fromPlain, type PlainTable, toPlain } from "@amqp/codec";
 import { fake, real } from "@amqp/harness/fake.ts";
-import type { DeadLetterPolicy, QueuePolicy, Topology } from "@amqp/topology";
+import type { DeadLetterPolicy, QueuePolicy } from "@amqp/topology";
 import { describe, expect, it } from "vitest";
 import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
 import type { DeathReason, PropertyCodec } from "../../../core/src/ports/message.ts";
 import { DeadLetterPublisher } from "../../../core/src/queue/owner/dead-letter-publisher.ts";
-import type { Publish, Routing } from "../../../core/src/routing/routing.ts";
+import type { Publish } from "../../../core/src/routing/routing.ts";
 import { Lines } from "../../../core/test/nats/harness.ts";
 import { asMoved, toDeadLetter, withDeliveryCount } from "../../src/message/x-death.ts";
 
@@ -146,7 +146,7 @@ describe.concurrent("publishing a dead letter", () => {
     };
     const log = new Lines();
     const codec = fake<PropertyCodec>({ toDeadLetter: (...given) => real(toDeadLetter(...given)) });
-    const letters = new DeadLetterPublisher(fake<Topology>(topology), fake<Routing>(routing), codec, log);
+    const letters = new DeadLetterPublisher(fake(topology), fake(routing), codec, log, fake({ record() {} }));
     let parked = 0;
     const isHeld = () => Math.max(published.length, parked) < outcomes.length;
     const send = async (
