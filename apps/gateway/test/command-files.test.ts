@@ -6,15 +6,17 @@ import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { needs } from "@amqp/harness/platform.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { Command } from "commander";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { writeManifest } from "../../../packages/admin/src/backup/archive.ts";
 import { addBackup } from "../src/cli/backup.ts";
 import { writePrivateFile } from "../src/cli/private-file.ts";
-import { type Env, machine } from "./config/parsed.ts";
+import type { Env } from "./config/parsed.ts";
 
 function run(args: readonly string[], env: Env): Promise<unknown> {
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
   const line = new Command().exitOverride();
-  addBackup(line, machine(env), () => "");
+  addBackup(line);
   return line.parseAsync(args, { from: "user" });
 }
 

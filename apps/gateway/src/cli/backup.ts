@@ -28,25 +28,22 @@ import {
   returnToOwner,
 } from "@amqp/embedded-nats";
 import { findNatsServer } from "@amqp/embedded-nats/install";
-import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import type { Command } from "commander";
-import { gatherSettings } from "../config/sources/gather.ts";
-import { addSettings, settingFlags } from "../config/sources/options.ts";
+import { addSettings } from "../config/sources/options.ts";
 import { read } from "../config/sources/values.ts";
 import { createErrorLog } from "../telemetry/log.ts";
+import { examples, settingsOf } from "./command.ts";
 import { print, printError, printTable, warn, withProgress } from "./output.ts";
 import { addPlace, type Place, readPlace, withNats } from "./visit.ts";
 
-export function addBackup(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
+export function addBackup(line: Command): void {
   addPlace(line.command("backup <folder>"), { coversAll: true })
     .description(
       "write all messages, queues, Service Bus entities and users to a new folder; gateways may keep running",
     )
     .addHelpText("after", examples("amqp-gateway backup monday"))
-    .action((folder: string, _, command: Command) =>
-      runBackup(readDeployment(command, machine), folder, readProfile(command, machine)),
-    );
+    .action((folder: string, _, command: Command) => runBackup(readDeployment(command), folder, readProfile(command)));
   addPlace(addSettings(line.command("restore <folder>"), ["streamReplicas"]), { coversAll: true })
     .description("restore a backup into an empty NATS account or data folder, before any gateway starts there")
     .addHelpText(
@@ -57,20 +54,20 @@ export function addBackup(line: Command, machine: Machine, examples: (...lines: 
       ),
     )
     .action((folder: string, _, command: Command) => {
-      const streamReplicas = read(gatherSettings(settingFlags(command), machine.env), "streamReplicas");
-      return runRestore(readDeployment(command, machine), folder, streamReplicas);
+      const streamReplicas = read(settingsOf(command), "streamReplicas");
+      return runRestore(readDeployment(command), folder, streamReplicas);
     });
 }
 
-function readDeployment(command: Command, machine: Machine): Place {
-  const place = readPlace(command, machine);
+function readDeployment(command: Command): Place {
+  const place = readPlace(command);
   if (place.accounts === undefined && command.getOptionValueSource("vhost") === "cli")
     throw new BootError("a backup contains all virtual hosts", "use --vhost only for an account of AMQP_AUTH=nats");
   return place;
 }
 
-function readProfile(command: Command, { env }: Machine): Profile | undefined {
-  return read(gatherSettings(settingFlags(command), env), "profile") === "rabbitmq" ? "rabbitmq" : undefined;
+function readProfile(command: Command): Profile | undefined {
+  return read(settingsOf(command), "profile") === "rabbitmq" ? "rabbitmq" : undefined;
 }
 
 async function runBackup(place: Place, folder: string, configured: Profile | undefined): Promise<void> {

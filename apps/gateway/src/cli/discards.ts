@@ -1,12 +1,12 @@
 /** `amqp-gateway discards`: searches the latest discarded messages, which the running gateways keep in memory. */
+
 import { DISCARD_REASONS, discardToJson } from "@amqp/admin/commands";
 import type { Management } from "@amqp/broker/internal";
-import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import { type Command, Option } from "commander";
-import { toCount } from "./count.ts";
+import { examples, toCount } from "./command.ts";
 import { print, printJson, printTable, warn } from "./output.ts";
-import { addPlace, manage } from "./visit.ts";
+import { addPlace, manageExisting } from "./visit.ts";
 
 const KINDS = ["queue", "exchange", "entity"] as const;
 
@@ -16,7 +16,7 @@ interface Options extends Readonly<Partial<Record<(typeof KINDS)[number] | "mess
   readonly json?: true;
 }
 
-export function addDiscards(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
+export function addDiscards(line: Command): void {
   const command = line
     .command("discards [text]")
     .option("--message-id <id>", "only messages with this id")
@@ -36,7 +36,7 @@ export function addDiscards(line: Command, machine: Machine, examples: (...lines
     .description("list the latest discarded messages, or search their ids and routing keys for a text")
     .addHelpText("after", examples("amqp-gateway discards A-1042", "amqp-gateway discards --reason unroutable"))
     .action((search: string | undefined, options: Options) =>
-      manage(command, machine, (management) => list(management, search, options), { mustExist: true }),
+      manageExisting(command, (management) => list(management, search, options)),
     );
 }
 

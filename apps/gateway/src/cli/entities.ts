@@ -1,11 +1,13 @@
 /** The `servicebus` commands for this broker's own entities: `list`, `show`, `send` and `match`. */
+
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { entityToJson, sessionToJson, toRestMessage } from "@amqp/admin/commands";
+import { isObject } from "@amqp/admin/util";
 import type { ExploredEntity, RestMessage, ServiceBusExplorer } from "@amqp/broker/internal";
-import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import type { Command } from "commander";
+import { addCommand } from "./command.ts";
 import { print, printJson, printTable } from "./output.ts";
 import { addPlace, visitEntities } from "./visit.ts";
 
@@ -17,64 +19,59 @@ interface Options {
 
 const ABOUT_PROPERTIES = "JSON as queue peek --json shows it: subject, session_id, message_id, headers and others";
 
-export function addEntities(group: Command, machine: Machine, examples: (...lines: string[]) => string): void {
-  const add = (
+export function addEntities(group: Command): void {
+  const run = (
     command: Command,
-    about: string,
-    example: string,
-    run: (explorer: ServiceBusExplorer, options: Options, path: string) => Promise<void>,
-  ): Command =>
-    addPlace(command)
-      .description(about)
-      .addHelpText("after", examples(`amqp-gateway servicebus ${example}`))
-      .action(() =>
-        visitEntities(command, machine, (explorer) => run(explorer, command.opts(), command.args[0] ?? "")),
-      );
-  add(
-    group.command("list").option("--json", "print JSON"),
-    "list queues, topics and subscriptions with their message counts",
-    "list",
-    async (explorer, { json }) => {
-      const entities = (await explorer.entities()).toSorted((a, b) => (a.path < b.path ? -1 : 1));
-      const sizes = await explorer.sizes();
-      if (json) printJson(entities.map((each) => toJson(each, sizes)));
-      else printEntities(entities, sizes);
-    },
-  );
-  add(
-    group.command("show <entity>").option("--json", "print JSON"),
+    use: (explorer: ServiceBusExplorer, options: Options, path: string) => Promise<void>,
+  ) =>
+    addPlace(command).action(() =>
+      visitEntities(command, (explorer) => use(explorer, command.opts(), command.args[0] ?? "")),
+    );
+  const listing = addCommand(group, "list", "list queues, topics and subscriptions with their message counts", "list");
+  run(listing.option("--json", "print JSON"), list);
+  const showing = addCommand(
+    group,
+    "show <entity>",
     "show the properties, subscriptions, rules and sessions of an entity",
     "show events/Subscriptions/billing",
-    show,
   );
-  add(
-    group
-      .command("send <entity>")
-      .option("--body <text>", "message body; default: standard input")
-      .option("--properties <json>", ABOUT_PROPERTIES),
+  run(showing.option("--json", "print JSON"), show);
+  const sending = addCommand(
+    group,
+    "send <entity>",
     "send a message to a queue or topic, and wait until it is stored",
     `send events --body 'order 1' --properties '{"subject":"paid","headers":{"amount":120}}'`,
-    async (explorer, { body, properties }, path) => {
-      if (body === undefined && process.stdin.isTTY) process.stderr.write("type the message; Ctrl-D ends it\n");
-      await explorer.send(
-        path,
-        toMessage(properties, body === undefined ? await buffer(process.stdin) : Buffer.from(body)),
-      );
-      print("stored");
-    },
-  );
-  add(
-    group.command("match <topic>").option("--properties <json>", ABOUT_PROPERTIES).option("--json", "print JSON"),
+  ).option("--body <text>", "message body; default: standard input");
+  run(sending.option("--properties <json>", ABOUT_PROPERTIES), send);
+  const matching = addCommand(
+    group,
+    "match <topic>",
     "show which subscriptions a message would reach, and send nothing",
     `match events --properties '{"headers":{"amount":120}}'`,
-    async (explorer, { properties, json }, path) => {
-      const matches = await explorer.match(path, toMessage(properties, new Uint8Array()));
-      if (json) return printJson(matches);
-      printTable(
-        ["subscription", "reached", "by the rules"],
-        matches.map(({ subscription, rules }) => [subscription, rules.length > 0 ? "yes" : "no", rules.join(", ")]),
-      );
-    },
+  );
+  run(matching.option("--properties <json>", ABOUT_PROPERTIES).option("--json", "print JSON"), match);
+}
+
+async function list(explorer: ServiceBusExplorer, { json }: Options): Promise<void> {
+  const entities = (await explorer.entities()).toSorted((a, b) => (a.path < b.path ? -1 : 1));
+  const sizes = await explorer.sizes();
+  if (json) printJson(entities.map((each) => toJson(each, sizes)));
+  else printEntities(entities, sizes);
+}
+
+async function send(explorer: ServiceBusExplorer, { body, properties }: Options, path: string): Promise<void> {
+  if (body === undefined && process.stdin.isTTY) process.stderr.write("type the message; Ctrl-D ends it\n");
+  const payload = body === undefined ? await buffer(process.stdin) : Buffer.from(body);
+  await explorer.send(path, toMessage(properties, payload));
+  print("stored");
+}
+
+async function match(explorer: ServiceBusExplorer, { properties, json }: Options, path: string): Promise<void> {
+  const matches = await explorer.match(path, toMessage(properties, new Uint8Array()));
+  if (json) return printJson(matches);
+  printTable(
+    ["subscription", "reached", "by the rules"],
+    matches.map(({ subscription, rules }) => [subscription, rules.length > 0 ? "yes" : "no", rules.join(", ")]),
   );
 }
 
@@ -141,7 +138,7 @@ function printEntities(entities: readonly ExploredEntity[], sizes: Sizes): void 
 function toMessage(properties: string = "{}", body: Uint8Array): RestMessage {
   try {
     const parsed: unknown = JSON.parse(properties);
-    if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) throw new Error("give a JSON object");
+    if (!isObject(parsed)) throw new Error("give a JSON object");
     return toRestMessage({ ...parsed }, body);
   } catch (error) {
     throw new BootError("--properties is invalid", (error as Error).message);

@@ -1,8 +1,8 @@
 /** The commands that search, move and repair the messages of an AMQP queue or a Service Bus entity. */
+
 import { readFile } from "node:fs/promises";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
-import { isObject } from "@amqp/admin/util";
 import {
   type BrowsedMessage,
   ExplorerError,
@@ -15,10 +15,9 @@ import {
   readPage,
   repairMessage,
 } from "@amqp/broker/internal";
-import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { toCount } from "./count.ts";
+import { addCommand, parseObject, toCount } from "./command.ts";
 import { payloadToJson } from "./message-lines.ts";
 import { formatFacts, formatMessage } from "./messages.ts";
 import { escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
@@ -41,86 +40,80 @@ interface Options extends Omit<MessageSelection, "sequences"> {
 const BAR_WIDTH = 20;
 const LOOPING_HELP = "only messages that consumers keep returning, even if a consumer holds them now";
 
-export function addExploring(group: Command, machine: Machine, examples: (...lines: string[]) => string): void {
-  const add = (
-    command: Command,
-    run: (explorer: QueueExplorer, options: Options, queue: string) => Promise<void>,
-  ): Command =>
-    addPlace(
-      command
-        .option("--servicebus", "the queue is a Service Bus entity")
-        .option("--dead-letters", "the dead-letter queue of a Service Bus entity; implies --servicebus"),
-    ).action((queue: string) => {
-      const options = command.opts<Options>();
-      return explore(command, machine, queue, options, (explorer) => run(explorer, options, queue));
-    });
-  add(
-    addSelection(group.command("peek <queue>"))
-      .option("-n, --count <count>", "maximum number of messages", toCount, 10)
-      .option("--offset <count>", "skip this many messages", (text) => (text === "0" ? 0 : toCount(text)))
-      .option("--json", "print one line of JSON for each message"),
-    (explorer, options, queue) => stoppable((signal) => peek(explorer, options, queue, signal)),
+export function addExploring(group: Command): void {
+  const peeking = addCommand(
+    group,
+    "peek <queue>",
+    "show or search the ready messages without removing them",
+    "peek invoices --count 1",
+    "peek dead --text A-1042",
+    "peek invoices --looping",
+    "peek orders --dead-letters",
+  );
+  addSelection(peeking)
+    .option("-n, --count <count>", "maximum number of messages", toCount, 10)
+    .option("--offset <count>", "skip this many messages", (text) => (text === "0" ? 0 : toCount(text)))
+    .option("--json", "print one line of JSON for each message");
+  addAction(peeking, (explorer, options, queue) => stoppable((signal) => peek(explorer, options, queue, signal)));
+
+  const grouping = addCommand(
+    group,
+    "dead-letters <queue>",
+    "count the dead letters in a queue by reason and origin",
+    "dead-letters dead",
+    "dead-letters orders --dead-letters",
+  );
+  addAction(grouping.option("--json", "print JSON"), showGroups);
+
+  const moving = addCommand(
+    group,
+    "move <queue>",
+    "send dead letters back to their original queues, or move any messages elsewhere",
+    "move dead --reason rejected --origin invoices",
+    "move invoices --to parked --count 100",
+    "move events/Subscriptions/billing --dead-letters",
+  );
+  addTarget(addSelection(moving).option("-n, --count <count>", "move at most this many", toCount));
+  addAction(moving, (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal)));
+
+  const discarding = addCommand(
+    group,
+    "discard <queue>",
+    "delete individual messages",
+    "discard invoices --looping --sequence 42",
   )
-    .description("show or search the ready messages without removing them")
-    .addHelpText(
-      "after",
-      examples(
-        "amqp-gateway queue peek invoices --count 1",
-        "amqp-gateway queue peek dead --text A-1042",
-        "amqp-gateway queue peek invoices --looping",
-        "amqp-gateway queue peek orders --dead-letters",
-      ),
-    );
-  add(group.command("dead-letters <queue>").option("--json", "print JSON"), showGroups)
-    .description("count the dead letters in a queue by reason and origin")
-    .addHelpText(
-      "after",
-      examples("amqp-gateway queue dead-letters dead", "amqp-gateway queue dead-letters orders --dead-letters"),
-    );
-  add(
-    addTarget(
-      addSelection(group.command("move <queue>")).option("-n, --count <count>", "move at most this many", toCount),
-    ),
-    (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal)),
+    .requiredOption("--sequence <numbers>", "sequence numbers of the messages, from queue peek", toSequences)
+    .option("--looping", LOOPING_HELP)
+    .option("--json", "print the result as JSON");
+  addAction(discarding, (explorer, options, queue) =>
+    stoppable((signal) => move(explorer, options, queue, signal, { kind: "discard" })),
+  );
+
+  const repairing = addCommand(
+    group,
+    "repair <queue>",
+    "edit a dead letter and send it back, or edit any message and move it",
+    "repair dead --sequence 42 --body-file fixed.json",
+    `repair orders --dead-letters --sequence 42 --properties '{"headers":{"region":"eu"}}'`,
   )
-    .description("send dead letters back to their original queues, or move any messages elsewhere")
-    .addHelpText(
-      "after",
-      examples(
-        "amqp-gateway queue move dead --reason rejected --origin invoices",
-        "amqp-gateway queue move invoices --to parked --count 100",
-        "amqp-gateway queue move events/Subscriptions/billing --dead-letters",
-      ),
-    );
-  add(
-    group
-      .command("discard <queue>")
-      .requiredOption("--sequence <numbers>", "sequence numbers of the messages, from queue peek", toSequences)
-      .option("--looping", LOOPING_HELP)
-      .option("--json", "print the result as JSON"),
-    (explorer, options, queue) => stoppable((signal) => move(explorer, options, queue, signal, { kind: "discard" })),
-  )
-    .description("delete individual messages")
-    .addHelpText("after", examples("amqp-gateway queue discard invoices --looping --sequence 42"));
-  add(
-    addTarget(
-      group
-        .command("repair <queue>")
-        .requiredOption("--sequence <number>", "sequence number of the message, from queue peek", toSequences)
-        .option("--body <text>", "the new body")
-        .addOption(new Option("--body-file <file>", "a file with the new body; - is standard input").conflicts("body"))
-        .option("--properties <json>", "the properties and headers to change; null removes one", toProperties),
-    ),
-    (explorer, options) => stoppable((signal) => repair(explorer, options, signal)),
-  )
-    .description("edit a dead letter and send it back, or edit any message and move it")
-    .addHelpText(
-      "after",
-      examples(
-        "amqp-gateway queue repair dead --sequence 42 --body-file fixed.json",
-        `amqp-gateway queue repair orders --dead-letters --sequence 42 --properties '{"headers":{"region":"eu"}}'`,
-      ),
-    );
+    .requiredOption("--sequence <number>", "sequence number of the message, from queue peek", toSequences)
+    .option("--body <text>", "the new body")
+    .addOption(new Option("--body-file <file>", "a file with the new body; - is standard input").conflicts("body"))
+    .option("--properties <json>", "the properties and headers to change; null removes one", toProperties);
+  addAction(addTarget(repairing), (explorer, options) => stoppable((signal) => repair(explorer, options, signal)));
+}
+
+/** Adds the options that name the queue's kind and the broker, and runs the command on that queue. */
+function addAction(
+  command: Command,
+  run: (explorer: QueueExplorer, options: Options, queue: string) => Promise<void>,
+): void {
+  command
+    .option("--servicebus", "the queue is a Service Bus entity")
+    .option("--dead-letters", "the dead-letter queue of a Service Bus entity; implies --servicebus");
+  addPlace(command).action((queue: string, options: Options) =>
+    explore(command, queue, options, (explorer) => run(explorer, options, queue)),
+  );
 }
 
 function addTarget(command: Command): Command {
@@ -164,12 +157,8 @@ function toSearchTerm(text: string, earlier?: string): string {
 }
 
 function toProperties(text: string): JsonObject {
-  try {
-    const value: unknown = JSON.parse(text, toExactInteger);
-    if (isObject(value)) return { ...value };
-  } catch {
-    // As any other value that is no object.
-  }
+  const value = parseObject(text, toExactInteger);
+  if (value !== undefined) return { ...value };
   throw new InvalidArgumentError(`use a JSON object, such as '{"headers":{"region":"eu"}}'`);
 }
 
@@ -178,32 +167,20 @@ function toExactInteger(_: string, value: unknown, { source = "" }: { readonly s
 }
 
 function toSelection(options: Options): MessageSelection {
-  const { sequence, reason, origin, state, session, messageId, correlationId, header, text, count } = options;
-  return {
-    sequences: sequence && new Set(sequence),
-    looping: options.looping,
-    reason,
-    origin,
-    state,
-    session,
-    messageId,
-    correlationId,
-    header,
-    text,
-    count,
-  };
+  const { sequence, looping, reason, origin, state, session, messageId, correlationId, header, text, count } = options;
+  const filters = { looping, reason, origin, state, session, messageId, correlationId, header, text };
+  return { ...filters, sequences: sequence && new Set(sequence), count };
 }
 
 async function explore(
   command: Command,
-  machine: Machine,
   queue: string,
   { servicebus, deadLetters, state, session }: Options,
   use: (explorer: QueueExplorer) => Promise<void>,
 ): Promise<void> {
   if (servicebus || deadLetters) {
     const path = deadLetters ? `${queue}/$DeadLetterQueue` : queue;
-    return await visitEntities(command, machine, async (entities) => {
+    return await visitEntities(command, async (entities) => {
       const [entity, subscription] = deadLetters ? await entities.entity(queue) : [];
       if (entity?.kind === "topic") {
         const example = subscription?.path ?? `${queue}/Subscriptions/NAME`;
@@ -216,8 +193,8 @@ async function explore(
     });
   }
   if ((state ?? session) !== undefined) throw new BootError("--state and --session need --servicebus");
-  const limits = readMessageLimit(command, machine);
-  await manage(command, machine, (management) => use(management.explore(queue, limits)));
+  const limits = readMessageLimit(command);
+  await manage(command, (management) => use(management.explore(queue, limits)));
 }
 
 async function peek(explorer: QueueExplorer, options: Options, queue: string, signal: AbortSignal): Promise<void> {

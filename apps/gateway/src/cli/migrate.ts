@@ -1,9 +1,10 @@
 /** `amqp-gateway migrate`: its options and output. `@amqp/admin/migrate` does the work, and is imported on demand. */
+
 import process from "node:process";
 import type { MigrateOptions, Report } from "@amqp/admin/migrate";
-import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { examples, machine } from "./command.ts";
 import { clearProgress, escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
 import { addPlace, readPlace, stoppable, visit } from "./visit.ts";
 
@@ -12,7 +13,7 @@ const BAR_WIDTH = 24;
 /** An unanswered batch is repeated under its id for this long. JetStream remembers an id for two minutes. */
 const NATS_TIMEOUT_MS = 100_000;
 
-export function addMigrate(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
+export function addMigrate(line: Command): void {
   const command = line
     .command("migrate")
     .description("check a running RabbitMQ for incompatibilities; with --run, move its definitions and messages")
@@ -56,7 +57,7 @@ export function addMigrate(line: Command, machine: Machine, examples: (...lines:
     };
     const { Migration, RabbitMq } = await import("@amqp/admin/migrate");
     const rabbit = new RabbitMq(url);
-    await visit({ ...readPlace(command, machine), timeoutMs: NATS_TIMEOUT_MS }, async (broker) => {
+    await visit({ ...readPlace(command), timeoutMs: NATS_TIMEOUT_MS }, async (broker) => {
       const migration = new Migration(broker, rabbit, options, {
         report: json ? printJson : printReport,
         warn: (text) => warn(escapeLine(text)),

@@ -1,19 +1,12 @@
 /** `amqp-gateway mute`: health warnings that are muted, or have a longer period, for one object. */
+
 import process from "node:process";
-import {
-  clearMute,
-  MAX_PERIOD_SECONDS,
-  MuteError,
-  type MuteTarget,
-  muteToJson,
-  readMutes,
-  setMute,
-} from "@amqp/admin/commands";
-import type { Machine } from "@amqp/embedded-nats/util";
+import { clearMute, MAX_PERIOD_SECONDS, type MuteTarget, muteToJson, readMutes, setMute } from "@amqp/admin/commands";
 import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError } from "commander";
+import { addCommand, JSON_IN_PIPE } from "./command.ts";
 import { printJson, printTable } from "./output.ts";
-import { addPlace, manage, visitEntities } from "./visit.ts";
+import { addPlace, manage, manageExisting, visitEntities } from "./visit.ts";
 
 const TYPES = {
   queue: "a queue",
@@ -22,38 +15,29 @@ const TYPES = {
   client: "a client, by the name that the warning gives it",
 };
 
-export function addMutes(line: Command, machine: Machine, examples: (...lines: string[]) => string): void {
+export function addMutes(line: Command): void {
   const group = line
     .command("mute")
     .description("mute a health warning for an object or a pattern of names, or lengthen its period");
   const add = (usage: string, description: string, example: string): Command => {
-    const command = group
-      .command(usage)
-      .description(description)
-      .addHelpText("after", examples(`amqp-gateway mute ${example}`));
-    if (usage === "list") return command;
+    const command = addCommand(group, usage, description, example);
     for (const [type, about] of Object.entries(TYPES)) command.option(`--${type} <name>`, about);
     return command.option("--pattern", "the name is a regular expression, which also covers later objects");
   };
 
-  const list = add("list", "print the muted warnings of one virtual host", "list").option(
+  const list = addCommand(group, "list", "print the muted warnings of one virtual host", "list").option(
     "--json",
-    "print JSON, the default in a pipe",
+    JSON_IN_PIPE,
   );
   addPlace(list).action(({ vhost, json = !process.stdout.isTTY }: { vhost: string; json?: boolean }) =>
-    manage(
-      list,
-      machine,
-      async ({ inspector }) => {
-        const mutes = (await readMutes(inspector, undefined)).live.map((mute) => muteToJson(mute, vhost));
-        if (json) return printJson(mutes);
-        printTable(
-          ["warning", "type", "name", "warns after"],
-          mutes.map(({ kind, type, name, after }) => [kind, type, name, after === null ? "never" : `${after} s`]),
-        );
-      },
-      { mustExist: true },
-    ),
+    manageExisting(list, async ({ inspector }) => {
+      const mutes = (await readMutes(inspector, undefined)).live.map((mute) => muteToJson(mute, vhost));
+      if (json) return printJson(mutes);
+      printTable(
+        ["warning", "type", "name", "warns after"],
+        mutes.map(({ kind, type, name, after }) => [kind, type, name, after === null ? "never" : `${after} s`]),
+      );
+    }),
   );
 
   const set = add(
@@ -65,20 +49,17 @@ export function addMutes(line: Command, machine: Machine, examples: (...lines: s
     const target = targetOf(kind, set);
     const createdAt =
       target.type === "entity"
-        ? await visitEntities(set, machine, async (explorer) => explorer.createdAt?.(target.name))
+        ? await visitEntities(set, async (explorer) => explorer.createdAt?.(target.name))
         : undefined;
-    await manage(
-      set,
-      machine,
-      (management) => setMute(management, { createdAt: async () => createdAt }, { ...target, after }).catch(explain),
-      { mustExist: true },
+    await manageExisting(set, (management) =>
+      setMute(management, { createdAt: async () => createdAt }, { ...target, after }),
     );
   });
 
   const remove = add("delete <kind>", "remove a mute", "delete consumers-missing --queue reports");
   addPlace(remove).action((kind: string) => {
     const target = targetOf(kind, remove);
-    return manage(remove, machine, (management) => clearMute(management, target).catch(explain));
+    return manage(remove, (management) => clearMute(management, target));
   });
 }
 
@@ -89,10 +70,6 @@ function targetOf(kind: string, command: Command): MuteTarget {
     throw new BootError("a mute has exactly one object", "give one of --queue, --exchange, --entity and --client");
   if (type === "entity" && options.vhost !== "/") throw new BootError("an entity has no vhost", "leave out --vhost");
   return { kind, type: options.pattern ? `${type}-pattern` : type, name: options[type] ?? "" };
-}
-
-function explain(error: unknown): never {
-  throw error instanceof MuteError ? new BootError(error.message) : error;
 }
 
 function toSeconds(text: string): number {

@@ -1,24 +1,21 @@
 /** `amqp-gateway policy`: the policies of the RabbitMQ profile. */
+
 import process from "node:process";
 import type { JsonObject, Management, PolicyKind, SettingsChange } from "@amqp/broker/internal";
-import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError } from "commander";
+import { addCommand, JSON_IN_PIPE } from "./command.ts";
 import { printJson, printTable } from "./output.ts";
 import { addPlace, granted, manage } from "./visit.ts";
 
-export function addPolicies(line: Command, machine: Machine, examples: (line: string) => string): void {
+export function addPolicies(line: Command): void {
   const group = line.command("policy").description("list, set and delete policies (AMQP_PROFILE=rabbitmq)");
   const add = (usage: string, description: string, example: string): Command =>
-    group
-      .command(usage)
-      .description(description)
-      .option("--operator", "operator policies, which cap all others")
-      .addHelpText("after", examples(`amqp-gateway policy ${example}`));
+    addCommand(group, usage, description, example).option("--operator", "operator policies, which cap all others");
 
-  const list = add("list", "print the policies", "list").option("--json", "print JSON, the default in a pipe");
+  const list = add("list", "print the policies", "list").option("--json", JSON_IN_PIPE);
   addPlace(list).action(({ json = !process.stdout.isTTY }: { json?: boolean }) =>
-    manage(list, machine, async ({ settings }) => {
+    manage(list, async ({ settings }) => {
       const policies = settings?.[kindOf(list)] ?? [];
       if (json) return printJson(policies);
       printTable(
@@ -41,11 +38,11 @@ export function addPolicies(line: Command, machine: Machine, examples: (line: st
   addPlace(set).action((name: string, pattern: string, definition: JsonObject) => {
     const { applyTo, priority } = set.opts<{ applyTo: string; priority: number }>();
     const put = { name, pattern, definition, priority, "apply-to": applyTo };
-    return manage(set, machine, (management) => change(management, { part: kindOf(set), put }));
+    return manage(set, (management) => change(management, { part: kindOf(set), put }));
   });
 
   addPlace(add("delete <name>", "delete a policy", "delete short")).action((remove: string, _, command: Command) =>
-    manage(command, machine, async (management) => {
+    manage(command, async (management) => {
       const part = kindOf(command);
       if (management.settings?.[part].every(({ name }) => name !== remove))
         throw new BootError(`there is no policy ${remove}`, "see policy list");

@@ -13,6 +13,7 @@ import { type Flags, gatherSettings } from "../config/sources/gather.ts";
 import { addAllSettings, settingFlags } from "../config/sources/options.ts";
 import { withTestDefaults } from "../config/sources/presets.ts";
 import { adviseInstead } from "../test-broker-options.ts";
+import { examples } from "./command.ts";
 import { printError } from "./output.ts";
 
 const adviseFlag = adviseInstead("pass --profile rabbitmq", "--profile rabbitmq");
@@ -20,7 +21,7 @@ const RESET = "reset";
 const INPUT_CLOSED =
   "the test broker stops, because its standard input is closed: keep it open, as in `tail -f /dev/null | amqp-gateway test-broker &`";
 
-export function addTestBroker(line: Command, examples: (line: string) => string): void {
+export function addTestBroker(line: Command): void {
   addAllSettings(line.command("test-broker"))
     .summary("start an empty broker for a test suite, until standard input closes")
     .description(

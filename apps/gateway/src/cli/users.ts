@@ -1,16 +1,17 @@
 /**
  * `amqp-gateway user`: the stored users. Access to the data folder or to the bucket makes the caller an administrator.
  */
+
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
 import { decodeText } from "@amqp/admin/util";
-import { InvalidUser, readUser, type User } from "@amqp/broker";
+import { readUser, type User } from "@amqp/broker";
 import { permissionIn, type Users, withPermission } from "@amqp/broker/internal";
-import type { Machine } from "@amqp/embedded-nats/util";
 import { BootError } from "@amqp/util";
 import type { Command } from "commander";
+import { addCommand, JSON_IN_PIPE } from "./command.ts";
 import { printJson, printTable } from "./output.ts";
-import { addPlace, readPlace, visit } from "./visit.ts";
+import { addPlace, asBootError, readPlace, visit } from "./visit.ts";
 
 const TAGS: readonly string[] = [
   "management",
@@ -21,22 +22,17 @@ const TAGS: readonly string[] = [
   "protected",
 ];
 
-export function addUsers(line: Command, machine: Machine, examples: (line: string) => string): void {
+export function addUsers(line: Command): void {
   const group = line.command("user").description("manage the stored users and their permissions");
-  const add = (usage: string, description: string, example: string): Command =>
-    group
-      .command(usage)
-      .description(description)
-      .addHelpText("after", examples(`amqp-gateway user ${example}`));
   const withUsers = (command: Command, use: (users: Users) => Promise<unknown>): Promise<void> =>
-    visit(readPlace(command, machine), async ({ users }) => {
+    visit(readPlace(command), async ({ users }) => {
       if (users === undefined)
         throw new BootError(
           "this broker has no users",
           "start it with AMQP_USER=NAME:PASSWORD, or on your own NATS servers run this command with AMQP_AUTH=users",
         );
       await use(users).catch((error: unknown) => {
-        throw error instanceof InvalidUser ? new BootError(error.message) : error;
+        throw asBootError(error);
       });
     });
   const change = (command: Command, name: string, update: (user: User) => User | undefined): Promise<void> =>
@@ -47,15 +43,16 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
       }),
     );
 
-  const list = add("list", "print the users and their permissions", "list").option(
+  const list = addCommand(group, "list", "print the users and their permissions", "list").option(
     "--json",
-    "print JSON, the default in a pipe",
+    JSON_IN_PIPE,
   );
   addPlace(list).action(({ json }: { json?: true }) =>
     withUsers(list, async (users) => printUsers(await users.list(), json ?? !process.stdout.isTTY)),
   );
 
-  const set = add(
+  const set = addCommand(
+    group,
     "set <name>",
     "create a user, or change its password or tags",
     "set reader --password - < password.txt",
@@ -77,11 +74,16 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
     );
   });
 
-  addPlace(add("delete <name>", "delete a user and close its connections", "delete reader")).action(
+  addPlace(addCommand(group, "delete <name>", "delete a user and close its connections", "delete reader")).action(
     (name: string, _, command: Command) => change(command, name, () => undefined),
   );
 
-  const grant = add("grant <name>", "replace a user's permissions in a virtual host", "grant reader --read '.*'")
+  const grant = addCommand(
+    group,
+    "grant <name>",
+    "replace a user's permissions in a virtual host",
+    "grant reader --read '.*'",
+  )
     .option("--configure <pattern>", "queues and exchanges to declare and delete", "")
     .option("--write <pattern>", "exchanges to publish to, and destinations of bindings", "")
     .option("--read <pattern>", "queues to consume and purge, and sources of bindings", "");
@@ -89,7 +91,12 @@ export function addUsers(line: Command, machine: Machine, examples: (line: strin
     change(grant, name, (user) => withPermission(user, options.vhost, options)),
   );
 
-  const revoke = add("revoke <name>", "remove a user's access to a virtual host", "revoke reader --vhost shop");
+  const revoke = addCommand(
+    group,
+    "revoke <name>",
+    "remove a user's access to a virtual host",
+    "revoke reader --vhost shop",
+  );
   addPlace(revoke).action((name: string, { vhost }: { vhost: string }) =>
     change(revoke, name, (user) => {
       if (permissionIn(user, vhost) === undefined)
