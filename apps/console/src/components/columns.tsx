@@ -1,9 +1,9 @@
 /** The columns that several lists have. */
 
 import type { JSX } from "preact";
-import type { MessageStats, Point } from "../api/api.ts";
+import type { Binding, MessageStats, Point } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import type { Route } from "../route.ts";
+import { linkTo, type Route } from "../route.ts";
 import { duration, octets, rate } from "../words.ts";
 import type { Column } from "./table.tsx";
 
@@ -15,6 +15,18 @@ export function vhostColumn(route: Route): readonly Column<{ readonly vhost: str
   return isOfAll(route)
     ? [{ title: "Virtual host", sort: "vhost", cell: ({ vhost }) => <span class="whole">{vhost}</span> }]
     : [];
+}
+
+/** The queue or exchange to which a binding leads. */
+export function destinationColumn(vhost: string): Column<Pick<Binding, "destination" | "destination_type">> {
+  return {
+    title: "Destination",
+    cell: ({ destination, destination_type: type }) => (
+      <a href={linkTo(`${type}s`, vhost, destination)}>
+        {type === "queue" ? destination : `${destination} (exchange)`}
+      </a>
+    ),
+  };
 }
 
 /** Stands in for the button that creates an item. */

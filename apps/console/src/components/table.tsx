@@ -4,7 +4,7 @@ import type { Page } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { type Live, useLive } from "../api/live.ts";
 import { change, type Route } from "../route.ts";
-import { plain } from "../words.ts";
+import { count, plain } from "../words.ts";
 
 export interface Column<T> {
   readonly title: string;
@@ -76,6 +76,44 @@ export function Table<T>({ caption, columns: all, items, none, sorting }: TableP
   );
 }
 
+interface LiveTableProps<T> extends Omit<TableProps<T>, "items"> {
+  readonly live: Pick<Live<unknown>, "data" | "error">;
+  /** Undefined until the data has arrived. */
+  readonly items: readonly T[] | undefined;
+}
+
+/** A table of data from the API, below the error of its latest request. */
+export function LiveTable<T>({ live, items = [], none, ...table }: LiveTableProps<T>): JSX.Element {
+  return (
+    <>
+      <Trouble error={live.error} />
+      <Table {...table} items={items} none={noneOf(live, none)} />
+    </>
+  );
+}
+
+/** The last column of a table, with the buttons of each row. */
+export function actionsColumn<T>(cell: Column<T>["cell"]): Column<T> {
+  return { title: "Actions", isAction: true, cell };
+}
+
+/** The buttons that turn the pages of a list. */
+export function Pages({ page, pages, turn }: { page: number; pages: number; turn: (to: number) => void }): JSX.Element {
+  return (
+    <nav aria-label="Pages">
+      <button type="button" disabled={page <= 1} onClick={() => turn(page - 1)}>
+        Previous
+      </button>
+      <span>
+        Page {count(page)} of {count(pages)}
+      </span>
+      <button type="button" disabled={page >= pages} onClick={() => turn(page + 1)}>
+        Next
+      </button>
+    </nav>
+  );
+}
+
 function Head<T>({ column, sorting }: { column: Column<T>; sorting: Sorting | undefined }): JSX.Element {
   const { title, sort, isNumber = false } = column;
   const kind = isNumber ? "number" : undefined;
@@ -120,17 +158,8 @@ interface ListProps<T> {
 const PAGE_SIZE = 100;
 const POLL_INTERVAL_MS = 5_000;
 
-export function List<T>({
-  route,
-  path,
-  what,
-  columns,
-  defaultSort = "name",
-  fields,
-  none,
-  one,
-  children,
-}: ListProps<T>): JSX.Element {
+export function List<T>(props: ListProps<T>): JSX.Element {
+  const { route, path, what, columns, defaultSort = "name", fields, none, one, children } = props;
   const { query } = route;
   const by = query.get("sort") ?? defaultSort;
   const isReversed = query.get("down") === "1";
@@ -164,19 +193,7 @@ export function List<T>({
           </span>
         )}
         {children}
-        {data !== undefined && data.page_count > 1 && (
-          <nav aria-label="Pages">
-            <button type="button" disabled={data.page <= 1} onClick={() => turn(data.page - 1)}>
-              Previous
-            </button>
-            <span>
-              Page {data.page} of {data.page_count}
-            </span>
-            <button type="button" disabled={data.page >= data.page_count} onClick={() => turn(data.page + 1)}>
-              Next
-            </button>
-          </nav>
-        )}
+        {data !== undefined && data.page_count > 1 && <Pages page={data.page} pages={data.page_count} turn={turn} />}
       </div>
       {data === undefined ? <Waiting error={error} /> : <Trouble error={error} />}
       {error !== undefined && query.has("page") && (

@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useCapabilities } from "../api/capabilities.ts";
-import { refresh } from "../api/live.ts";
+import { failureOf, refresh } from "../api/live.ts";
 import { Trouble } from "../components/table.tsx";
 import { Form } from "./fields.tsx";
 
@@ -116,7 +116,7 @@ function OpenDialog({ dialog, close }: { dialog: Dialog; close: (result?: string
       element.current?.close();
       if (next !== undefined) location.hash = next;
     } catch (failure) {
-      setError(failure instanceof Error ? failure.message : String(failure));
+      setError(failureOf(failure));
     }
     setBusy(false);
     setProgress(undefined);

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { type Mute, pathOf, send, type Trouble } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
-import { type Column, Table } from "../components/table.tsx";
+import { actionsColumn, type Column, Table } from "../components/table.tsx";
 import { duration } from "../words.ts";
 import { Action } from "./action.tsx";
 import { Field } from "./fields.tsx";
@@ -98,21 +98,17 @@ const PLACE: readonly Column<Mute>[] = [
 const COLUMNS: readonly Column<Mute>[] = [
   { title: "Warning", cell: ({ kind }) => kind },
   { title: "Warns after", cell: ({ after }) => (after === null ? "never" : duration(1000 * after)) },
-  {
-    title: "Actions",
-    isAction: true,
-    cell: ({ vhost, type, name, kind }) => (
-      <Action
-        label="Unmute"
-        name={`Unmute ${kind} for the ${type} ${name}`}
-        title={`Unmute ${kind} for the ${type} ${name}`}
-        verb="Unmute"
-        tag="policymaker"
-        run={async () => {
-          await send("DELETE", pathOf("mutes", vhost, type, name, kind));
-          return `Unmuted ${kind} for the ${type} ${name}.`;
-        }}
-      />
-    ),
-  },
+  actionsColumn(({ vhost, type, name, kind }) => (
+    <Action
+      label="Unmute"
+      name={`Unmute ${kind} for the ${type} ${name}`}
+      title={`Unmute ${kind} for the ${type} ${name}`}
+      verb="Unmute"
+      tag="policymaker"
+      run={async () => {
+        await send("DELETE", pathOf("mutes", vhost, type, name, kind));
+        return `Unmuted ${kind} for the ${type} ${name}.`;
+      }}
+    />
+  )),
 ];

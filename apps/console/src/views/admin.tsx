@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { checkIsNew, get, pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
-import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { actionsColumn, type Column, LiveTable, Table, Trouble } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Checks, Field } from "../dialogs/fields.tsx";
 import { Remove } from "../dialogs/topology-actions.tsx";
@@ -47,16 +47,12 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
   const userColumns: readonly Column<User>[] = [
     { title: "Name", cell: ({ name }) => name },
     { title: "Tags", cell: ({ tags }) => tags.join(", ") },
-    {
-      title: "Actions",
-      isAction: true,
-      cell: (user) => (
-        <div class="actions">
-          <EditUser user={user} />
-          <Remove what={`the user ${user.name}`} path={pathOf("users", user.name)} />
-        </div>
-      ),
-    },
+    actionsColumn((user) => (
+      <div class="actions">
+        <EditUser user={user} />
+        <Remove what={`the user ${user.name}`} path={pathOf("users", user.name)} />
+      </div>
+    )),
   ];
   const permissionColumns: readonly Column<Permission>[] = [
     { title: "User", cell: ({ user }) => user },
@@ -64,19 +60,15 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
     { title: "Configure", cell: ({ configure }) => <code>{configure}</code> },
     { title: "Write", cell: ({ write }) => <code>{write}</code> },
     { title: "Read", cell: ({ read }) => <code>{read}</code> },
-    {
-      title: "Actions",
-      isAction: true,
-      cell: (each) => (
-        <div class="actions">
-          <EditPermission users={[each.user]} vhosts={[each.vhost]} permission={each} />
-          <Remove
-            what={`the access of ${each.user} to ${each.vhost}`}
-            path={pathOf("permissions", each.vhost, each.user)}
-          />
-        </div>
-      ),
-    },
+    actionsColumn((each) => (
+      <div class="actions">
+        <EditPermission users={[each.user]} vhosts={[each.vhost]} permission={each} />
+        <Remove
+          what={`the access of ${each.user} to ${each.vhost}`}
+          path={pathOf("permissions", each.vhost, each.user)}
+        />
+      </div>
+    )),
   ];
   return (
     <>
@@ -84,20 +76,19 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
         <div class="tools">
           <EditUser />
         </div>
-        <Trouble error={users.error} />
-        <Table caption="Users" columns={userColumns} items={users.data ?? []} none={noneOf(users, "No users.")} />
+        <LiveTable live={users} caption="Users" columns={userColumns} items={users.data} none="No users." />
       </section>
       <section>
         <div class="tools">
           <h2>Permissions</h2>
           <EditPermission users={names} vhosts={vhosts} />
         </div>
-        <Trouble error={permissions.error} />
-        <Table
+        <LiveTable
+          live={permissions}
           caption="Permissions"
           columns={permissionColumns}
-          items={permissions.data ?? []}
-          none={noneOf(permissions, "No permissions have been granted.")}
+          items={permissions.data}
+          none="No permissions have been granted."
         />
       </section>
       {hasProfile && <TopicPermissions users={names} vhosts={vhosts} />}
@@ -175,10 +166,8 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
   const isEditable = useCapabilities().policies;
   const columns: readonly Column<string>[] = [
     { title: "Name", cell: (name) => <a href={linkTo("queues", name)}>{name}</a> },
-    {
-      title: "Actions",
-      isAction: true,
-      cell: (name) =>
+    actionsColumn(
+      (name) =>
         name !== "/" && (
           <Remove
             what={`the virtual host ${name}`}
@@ -186,7 +175,7 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
             warning="All its queues and messages will be deleted."
           />
         ),
-    },
+    ),
   ];
   return (
     <>

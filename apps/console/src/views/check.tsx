@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { Finding } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
-import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { type Column, LiveTable } from "../components/table.tsx";
 
 const STATES = ["failed", "warning", "ok"] as const;
 const BADGES = { failed: "badge bad", warning: "badge warn", ok: "badge good" } as const;
@@ -17,12 +17,12 @@ export function Check(): JSX.Element {
   const { data, error } = useLive<readonly Finding[]>("check", 60_000);
   return (
     <>
-      <Trouble error={error} />
-      <Table
+      <LiveTable
+        live={{ data, error }}
         caption="Findings"
         columns={COLUMNS}
         items={STATES.flatMap((wanted) => data?.filter(({ state }) => state === wanted) ?? [])}
-        none={noneOf({ data, error }, "Nothing was checked.")}
+        none="Nothing was checked."
       />
       <p class="faint">These checks use the settings of the gateway that serves this page.</p>
     </>

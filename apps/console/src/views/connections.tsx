@@ -6,7 +6,7 @@ import { useLive } from "../api/live.ts";
 import { IN_AND_OUT, isOfAll, rateColumn, totalOf, vhostColumn } from "../components/columns.tsx";
 import { type Line, LiveRates, UNROUTABLE } from "../components/history.tsx";
 import { ConnectionLink } from "../components/links.tsx";
-import { type Column, Facts, List, noneOf, Table, Trouble, Waiting } from "../components/table.tsx";
+import { type Column, Facts, List, LiveTable, Trouble, Waiting } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { linkTo, type Route } from "../route.ts";
 import { count, duration } from "../words.ts";
@@ -189,12 +189,12 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
       <LiveRates lines={LINES} of={data} />
       <section>
         <h2>Channels</h2>
-        <Trouble error={channels.error} />
-        <Table
+        <LiveTable
+          live={channels}
           caption="Channels"
           columns={[{ title: "Name", cell: ({ number }) => `Channel ${number}` }, ...CHANNEL]}
-          items={channels.data ?? []}
-          none={noneOf(channels, "This connection has no channels.")}
+          items={channels.data}
+          none="This connection has no channels."
         />
       </section>
       <Facts title="Client properties" facts={properties} />{" "}

@@ -5,7 +5,7 @@ import { type Discard, type DiscardGroup, pathOf, type Queue } from "../api/api.
 import { useLive } from "../api/live.ts";
 import { isOfAll, NameLink, vhostColumn } from "../components/columns.tsx";
 import { linkToPeer } from "../components/health.tsx";
-import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { type Column, LiveTable, Table } from "../components/table.tsx";
 import { change, linkTo, type Route } from "../route.ts";
 import { clock, count, dateTime, messages } from "../words.ts";
 
@@ -123,15 +123,12 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
         </button>
         {items.length === MAX_ROWS && <span class="faint">Showing the latest {MAX_ROWS}.</span>}
       </div>
-      <Trouble error={live.error} />
-      <Table
+      <LiveTable
+        live={live}
         caption="Discarded messages"
         columns={[MESSAGE, ...(of === undefined ? [PLACE, ...vhostColumn(route)] : []), ...DETAILS]}
         items={items}
-        none={noneOf(
-          live,
-          search || reason ? "No recently discarded message matches." : "No recently discarded messages.",
-        )}
+        none={search || reason ? "No recently discarded message matches." : "No recently discarded messages."}
       />
       <p class="faint">
         Each gateway keeps its latest discards in memory, without their bodies. At high rates it lists only a sample,

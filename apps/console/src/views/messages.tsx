@@ -8,7 +8,7 @@ import type { DeadLetterGroup as Group, DeadLetterGroups as Groups, Message } fr
 import { useCapabilities } from "../api/capabilities.ts";
 import { refresh, useLive } from "../api/live.ts";
 import { type Search, SearchForm, usePeek } from "../components/search.tsx";
-import { type Column, Table, Trouble } from "../components/table.tsx";
+import { actionsColumn, type Column, Table, Trouble } from "../components/table.tsx";
 import { MoveActions, type Source } from "../dialogs/move.tsx";
 import { change, type Route } from "../route.ts";
 import { count, dateTime, messages, plain } from "../words.ts";
@@ -225,18 +225,14 @@ function DeadLetters({ route, source }: { readonly route: Route; readonly source
     },
     { title: "Messages", isNumber: true, cell: (group) => count(group.count) },
     { title: "Latest", cell: ({ newest }) => <span class="whole">{dateTime(newest)}</span> },
-    {
-      title: "Actions",
-      isAction: true,
-      cell: ({ reason, origin }) => (
-        <MoveActions
-          source={source}
-          selection={{ reason, origin }}
-          what={`all “${reason}” from ${origin}`}
-          back={origin}
-        />
-      ),
-    },
+    actionsColumn(({ reason, origin }) => (
+      <MoveActions
+        source={source}
+        selection={{ reason, origin }}
+        what={`all “${reason}” from ${origin}`}
+        back={origin}
+      />
+    )),
   ];
   return (
     <section>

@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { checkIsNew, pathOf, send } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
-import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { Field } from "../dialogs/fields.tsx";
@@ -56,31 +56,26 @@ function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.
     { title: "Applies to", cell: (policy) => policy["apply-to"] },
     { title: "Priority", isNumber: true, cell: ({ priority }) => priority },
     { title: "Definition", cell: ({ definition }) => <span class="long">{named(definition)}</span> },
-    {
-      title: "Actions",
-      isAction: true,
-      cell: (policy) => (
-        <div class="actions">
-          <EditPolicy kind={{ ...kind, vhost: policy.vhost }} policy={policy} />
-          <Remove what={`the ${noun} ${policy.name}`} path={pathOf(list, policy.vhost, policy.name)} tag={tag} />
-        </div>
-      ),
-    },
+    actionsColumn((policy) => (
+      <div class="actions">
+        <EditPolicy kind={{ ...kind, vhost: policy.vhost }} policy={policy} />
+        <Remove what={`the ${noun} ${policy.name}`} path={pathOf(list, policy.vhost, policy.name)} tag={tag} />
+      </div>
+    )),
   ];
   return (
     <>
       <div class="tools">{isOfAll(route) ? <ChooseVhost /> : <EditPolicy kind={kind} />}</div>
-      <Trouble error={error} />
-      <Table
+      <LiveTable
+        live={{ data, error }}
         caption={kind.isOperator ? "Operator policies" : "Policies"}
         columns={columns}
-        items={data ?? []}
-        none={noneOf(
-          { data, error },
+        items={data}
+        none={
           kind.isOperator
             ? "No operator policies. They set limits that users cannot raise."
-            : "No policies. A policy applies settings to all queues or exchanges that match a pattern.",
-        )}
+            : "No policies. A policy applies settings to all queues or exchanges that match a pattern."
+        }
       />
     </>
   );

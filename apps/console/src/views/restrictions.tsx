@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { pathOf, send } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
-import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Field } from "../dialogs/fields.tsx";
 import { Remove } from "../dialogs/topology-actions.tsx";
@@ -36,16 +36,12 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
     { title, cell: ({ owner }) => owner },
     { title: "Limit", cell: ({ name }) => name },
     { title: "Value", isNumber: true, cell: ({ value }) => count(value) },
-    {
-      title: "Actions",
-      isAction: true,
-      cell: (limit) => (
-        <div class="actions">
-          <EditLimit kind={kind} owners={[limit.owner]} limit={limit} />
-          <Remove what={`${limit.name} of ${limit.owner}`} path={pathOf(`${kind}-limits`, limit.owner, limit.name)} />
-        </div>
-      ),
-    },
+    actionsColumn((limit) => (
+      <div class="actions">
+        <EditLimit kind={kind} owners={[limit.owner]} limit={limit} />
+        <Remove what={`${limit.name} of ${limit.owner}`} path={pathOf(`${kind}-limits`, limit.owner, limit.name)} />
+      </div>
+    )),
   ];
   return (
     <section>
@@ -53,13 +49,7 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
         <h2>{title} limits</h2>
         <EditLimit kind={kind} owners={owners} />
       </div>
-      <Trouble error={live.error} />
-      <Table
-        caption={`${title} limits`}
-        columns={columns}
-        items={limits ?? []}
-        none={noneOf(live, "No limits are set.")}
-      />
+      <LiveTable live={live} caption={`${title} limits`} columns={columns} items={limits} none="No limits are set." />
     </section>
   );
 }
@@ -106,11 +96,9 @@ const TOPIC_COLUMNS: readonly Column<TopicPermission>[] = [
   { title: "Exchange", cell: ({ exchange }) => exchange },
   { title: "Write", cell: ({ write }) => <code>{write}</code> },
   { title: "Read", cell: ({ read }) => <code>{read}</code> },
-  {
-    title: "Actions",
-    isAction: true,
-    // Without an exchange, the path would name all of the user's topic permissions.
-    cell: (each) =>
+  // Without an exchange, the path would name all of the user's topic permissions.
+  actionsColumn(
+    (each) =>
       each.exchange !== "" && (
         <div class="actions">
           <EditTopicPermission users={[each.user]} vhosts={[each.vhost]} permission={each} />
@@ -121,7 +109,7 @@ const TOPIC_COLUMNS: readonly Column<TopicPermission>[] = [
           />
         </div>
       ),
-  },
+  ),
 ];
 
 export function TopicPermissions(props: TopicProps): JSX.Element {
@@ -132,12 +120,12 @@ export function TopicPermissions(props: TopicProps): JSX.Element {
         <h2>Topic permissions</h2>
         <EditTopicPermission {...props} />
       </div>
-      <Trouble error={live.error} />
-      <Table
+      <LiveTable
+        live={live}
         caption="Topic permissions"
         columns={TOPIC_COLUMNS}
-        items={live.data ?? []}
-        none={noneOf(live, "No topic permissions are set, so every routing key is allowed.")}
+        items={live.data}
+        none="No topic permissions are set, so every routing key is allowed."
       />
     </section>
   );

@@ -5,7 +5,7 @@ import { checkIsNew, pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
-import { type Column, Table, Trouble } from "../components/table.tsx";
+import { actionsColumn, type Column, Table, Trouble } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { Field } from "../dialogs/fields.tsx";
@@ -123,21 +123,17 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
     { title: "Source", cell: (shovel) => <End shovel={shovel} end="src" /> },
     { title: "Destination", cell: (shovel) => <End shovel={shovel} end="dest" /> },
     { title: "Forwarded", isNumber: true, cell: ({ forwarded }) => forwarded },
-    {
-      title: "Actions",
-      isAction: true,
-      cell: ({ name, vhost }) => {
-        const path = pathIn(vhost);
-        const value = stored.data?.find((each) => each.name === name && each.vhost === vhost)?.value;
-        return (
-          <div class="actions">
-            {value !== undefined && <EditShovel path={path} name={name} value={value} />}
-            <Restart vhost={vhost} name={name} />
-            <Remove what={`the shovel ${name}`} path={`${path}/${pathOf(name)}`} tag={TAG} />
-          </div>
-        );
-      },
-    },
+    actionsColumn(({ name, vhost }) => {
+      const path = pathIn(vhost);
+      const value = stored.data?.find((each) => each.name === name && each.vhost === vhost)?.value;
+      return (
+        <div class="actions">
+          {value !== undefined && <EditShovel path={path} name={name} value={value} />}
+          <Restart vhost={vhost} name={name} />
+          <Remove what={`the shovel ${name}`} path={`${path}/${pathOf(name)}`} tag={TAG} />
+        </div>
+      );
+    }),
   ];
   return (
     <>

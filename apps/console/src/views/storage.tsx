@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import type { Keeper, Stream } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
 import { NameLink } from "../components/columns.tsx";
-import { type Column, noneOf, Table, Trouble } from "../components/table.tsx";
+import { type Column, LiveTable, noneOf, Table } from "../components/table.tsx";
 import { linkTo } from "../route.ts";
 import { count, duration, octets } from "../words.ts";
 
@@ -12,13 +12,7 @@ export function Storage(): JSX.Element {
   const { data, error } = useLive<readonly Stream[]>("storage", 5_000);
   return (
     <>
-      <Trouble error={error} />
-      <Table
-        caption="Streams"
-        columns={STREAMS}
-        items={data ?? []}
-        none={noneOf({ data, error }, "NATS lists no stream.")}
-      />
+      <LiveTable live={{ data, error }} caption="Streams" columns={STREAMS} items={data} none="NATS lists no stream." />
       <section>
         <h2>Largest queues and entities</h2>
         <Table
