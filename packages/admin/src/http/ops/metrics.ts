@@ -5,14 +5,7 @@
  */
 
 import { hostname } from "node:os";
-import type {
-  BrokerStatistics,
-  EntityStatus,
-  LatencyCounts,
-  ProtocolName,
-  StreamStatus,
-  TrafficCounts,
-} from "@amqp/broker";
+import type { BrokerStatistics, EntityStatus, LatencyCounts, StreamStatus, TrafficCounts } from "@amqp/broker";
 import { processResources } from "@amqp/core";
 import { Slices } from "@amqp/util";
 import { ofDiscards } from "./discard-metrics.ts";
@@ -21,6 +14,7 @@ import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 /** What the names of the gateway's own metrics begin with. */
 export const PREFIX = "amqp";
 
+type MetricType = "counter" | "gauge";
 type Labels = MetricValue["labels"];
 
 /** Counters of messages, by RabbitMQ's names. */
@@ -326,12 +320,15 @@ function ofConnections(statistics: BrokerStatistics, prefix: string): readonly M
 
 function ofTraffic(traffic: BrokerStatistics["traffic"], prefix: string): readonly Metric[] {
   const { amqp091, amqp10 } = traffic;
-  const each = (read: (counts: TrafficCounts) => number): readonly MetricValue[] =>
-    (Object.entries(traffic) as [ProtocolName, TrafficCounts][]).map(([protocol, counts]) => ({
-      value: read(counts),
-      labels: { protocol },
-    }));
-  const total = `${prefix}_global_messages`;
+  const byProtocol = (
+    type: MetricType,
+    name: string,
+    help: string,
+    read: (counts: TrafficCounts) => number,
+  ): Metric => {
+    const values = Object.entries(traffic).map(([protocol, counts]) => ({ value: read(counts), labels: { protocol } }));
+    return many(type, `${prefix}_global_${name}`, help, values);
+  };
   return [
     gauge(`${prefix}_channels`, "Channels currently open", amqp091.channels),
     counter(`${prefix}_channels_opened_total`, "Channels opened", amqp091.channelsOpened),
@@ -339,19 +336,9 @@ function ofTraffic(traffic: BrokerStatistics["traffic"], prefix: string): readon
     gauge(`${prefix}_sessions`, "Sessions of AMQP 1.0 currently open", amqp10.channels),
     gauge(`${prefix}_links`, "Links of AMQP 1.0 currently attached", amqp10.links),
     gauge(`${prefix}_consumers`, "Consumers currently connected", amqp091.consumers + amqp10.consumers),
-    many(
-      "gauge",
-      `${prefix}_global_consumers`,
-      "Consumers currently connected",
-      each((t) => t.consumers),
-    ),
-    many(
-      "gauge",
-      `${prefix}_global_publishers`,
-      "Publishers currently connected",
-      each((t) => t.publishers),
-    ),
-    ...MESSAGES.map(([name, help, read]) => many("counter", `${total}_${name}_total`, help, each(read))),
+    byProtocol("gauge", "consumers", "Consumers currently connected", ({ consumers }) => consumers),
+    byProtocol("gauge", "publishers", "Publishers currently connected", ({ publishers }) => publishers),
+    ...MESSAGES.map(([name, help, read]) => byProtocol("counter", `messages_${name}_total`, help, read)),
   ];
 }
 
@@ -373,15 +360,17 @@ function ofStreams(streams: readonly StreamStatus[], prefix: string): readonly M
     .filter(({ hasTopology }) => hasTopology)
     .map(({ vhost, stream, isLeader }) => ({ value: isLeader ? 1 : 0, labels: { vhost, stream } }));
   const led = streams.filter(({ isLeader }) => isLeader);
-  const each = (read: (status: StreamStatus) => number | undefined): readonly MetricValue[] =>
-    led.flatMap((status) => {
+  const byStream = (name: string, help: string, read: (status: StreamStatus) => number | undefined): Metric => {
+    const values = led.flatMap((status) => {
       const value = read(status);
       return value === undefined ? [] : [{ value, labels: { vhost: status.vhost, stream: status.stream } }];
     });
+    return many("gauge", `${prefix}_${name}`, help, values);
+  };
   const holders = led.flatMap(({ vhost, stream, heldBy }) =>
     heldBy === undefined ? [] : [{ value: 1, labels: { vhost, stream, consumer: heldBy } }],
   );
-  const oldest = each((status) => status.oldest && status.oldest / 1000);
+  const oldestSeconds = ({ oldest }: StreamStatus): number | undefined => oldest && oldest / 1000;
   return [
     many(
       "gauge",
@@ -389,37 +378,16 @@ function ofStreams(streams: readonly StreamStatus[], prefix: string): readonly M
       "1 on the gateway that leads the topology and trims the stream",
       leaders,
     ),
-    many(
-      "gauge",
-      `${prefix}_stream_messages`,
-      "Messages in the stream",
-      each(({ messages }) => messages),
-    ),
-    many(
-      "gauge",
-      `${prefix}_stream_bytes`,
-      "Size of the stream",
-      each(({ octets }) => octets),
-    ),
-    many(
-      "gauge",
-      `${prefix}_stream_max_bytes`,
-      "Limit of the size of the stream",
-      each((s) => s.maxOctets),
-    ),
-    many("gauge", `${prefix}_stream_oldest_message_timestamp_seconds`, "When the first message was stored", oldest),
-    many(
-      "gauge",
-      `${prefix}_replicated_queues`,
+    byStream("stream_messages", "Messages in the stream", ({ messages }) => messages),
+    byStream("stream_bytes", "Size of the stream", ({ octets }) => octets),
+    byStream("stream_max_bytes", "Limit of the size of the stream", (s) => s.maxOctets),
+    byStream("stream_oldest_message_timestamp_seconds", "When the first message was stored", oldestSeconds),
+    byStream(
+      "replicated_queues",
       "Durable queues and Service Bus entities of all virtual hosts",
-      each((s) => s.replicatedQueues?.count),
+      (s) => s.replicatedQueues?.count,
     ),
-    many(
-      "gauge",
-      `${prefix}_replicated_queues_limit`,
-      "AMQP_MAX_REPLICATED_QUEUES",
-      each((s) => s.replicatedQueues?.limit),
-    ),
+    byStream("replicated_queues_limit", "AMQP_MAX_REPLICATED_QUEUES", (s) => s.replicatedQueues?.limit),
     many("gauge", `${prefix}_stream_held_by`, "The consumer that needs the first message of the stream", holders),
   ].filter(({ values }) => values.length > 0);
 }
@@ -429,56 +397,31 @@ function ofVirtualHosts(virtualHosts: Report["virtualHosts"], prefix: string): r
   // This gateway leads none, or JetStream did not answer: 0 would be a false count.
   if (virtualHosts.length === 0) return [];
   const isCounted = ({ name, uncounted }: QueueCounts): boolean => name === undefined || uncounted === 0;
-  const each = (read: (counts: QueueCounts) => number, isKnown = (_: QueueCounts) => true): readonly MetricValue[] =>
-    virtualHosts.flatMap(({ vhost, queues }) =>
+  const hasBytes = ({ readyBytes }: QueueCounts): boolean => readyBytes !== undefined;
+  const byQueue = (
+    name: string,
+    help: string,
+    read: (counts: QueueCounts) => number,
+    isKnown = (_: QueueCounts) => true,
+  ): Metric => {
+    const values = virtualHosts.flatMap(({ vhost, queues }) =>
       queues.filter(isKnown).map((counts) => ({
         value: read(counts),
         labels: counts.name === undefined ? {} : { vhost, queue: counts.name },
       })),
     );
+    return many("gauge", `${prefix}_queue_${name}`, help, values);
+  };
   const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
-  const queue = `${prefix}_queue`;
   return [
     gauge(`${prefix}_exchanges`, "Exchanges", sum(virtualHosts.map(({ exchanges }) => exchanges))),
     gauge(`${prefix}_queues`, "Queues", sum(virtualHosts.flatMap(({ queues }) => queues.map(({ count }) => count)))),
-    many(
-      "gauge",
-      `${queue}_messages`,
-      "Messages in queues, ready or not",
-      each((q) => q.ready + q.unacked, isCounted),
-    ),
-    many(
-      "gauge",
-      `${queue}_messages_ready`,
-      "Messages in queues that can be delivered",
-      each((q) => q.ready, isCounted),
-    ),
-    many(
-      "gauge",
-      `${queue}_uncounted`,
-      "Queues whose ready messages cannot be counted",
-      each((q) => q.uncounted),
-    ),
-    many(
-      "gauge",
-      `${queue}_messages_unacked`,
-      "Messages delivered and not acknowledged",
-      each((q) => q.unacked),
-    ),
-    many(
-      "gauge",
-      `${queue}_consumers`,
-      "Consumers of queues",
-      each((q) => q.consumers),
-    ),
-    ...BYTES.map(([name, help, read]) =>
-      many(
-        "gauge",
-        `${queue}_${name}`,
-        help,
-        each(read, (q) => q.readyBytes !== undefined),
-      ),
-    ),
+    byQueue("messages", "Messages in queues, ready or not", (q) => q.ready + q.unacked, isCounted),
+    byQueue("messages_ready", "Messages in queues that can be delivered", (q) => q.ready, isCounted),
+    byQueue("uncounted", "Queues whose ready messages cannot be counted", (q) => q.uncounted),
+    byQueue("messages_unacked", "Messages delivered and not acknowledged", (q) => q.unacked),
+    byQueue("consumers", "Consumers of queues", (q) => q.consumers),
+    ...BYTES.map(([name, help, read]) => byQueue(name, help, read, hasBytes)),
   ].filter(({ values }) => values.length > 0);
 }
 
@@ -510,7 +453,7 @@ function counter(name: string, help: string, value: number): Metric {
   return many("counter", name, help, [{ value, labels: {} }]);
 }
 
-function many(type: "counter" | "gauge", name: string, help: string, values: readonly MetricValue[]): Metric {
+function many(type: MetricType, name: string, help: string, values: readonly MetricValue[]): Metric {
   return { name, help, type, aggregator: "sum", values };
 }
 

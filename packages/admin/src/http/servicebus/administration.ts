@@ -49,11 +49,11 @@ interface Answer {
 
 /** An error response. */
 class Refused extends Error {
-  readonly status: number;
+  readonly answer: Answer;
 
   constructor(status: number, detail: string) {
     super(detail);
-    this.status = status;
+    this.answer = { status, body: writeError(status, detail) };
   }
 }
 
@@ -94,16 +94,10 @@ export class AdministrationApi {
     const audit: Audit = {};
     const signal = clientSignal(response);
     const { status, type, body } = await this.#run(message, client, audit, signal).catch((error: unknown): Answer => {
-      if (error instanceof Refused) return { status: error.status, body: writeError(error.status, error.message) };
-      if (error instanceof AdministrationError) {
-        const [failed, prefix] = STATUS[error.failure];
-        return { status: failed, body: writeError(failed, `${prefix} ${error.message}`) };
-      }
       const limit = limitIn(String(error));
-      if (limit !== undefined) {
-        const [failed, prefix] = STATUS["quota-exceeded"];
-        return { status: failed, body: writeError(failed, `${prefix} A limit of NATS is reached: ${limit}`) };
-      }
+      if (error instanceof Refused) return error.answer;
+      if (error instanceof AdministrationError) return failed(error.failure, error.message).answer;
+      if (limit !== undefined) return failed("quota-exceeded", `A limit of NATS is reached: ${limit}`).answer;
       // Nearly always JetStream did not answer. Clients retry.
       if (error !== signal.reason)
         client.services.log.error({ peer: client.remote, url: message.url, err: error }, "administration failed");
@@ -125,8 +119,7 @@ export class AdministrationApi {
     const base = `${client.encrypted ? "https" : "http"}://${host}`;
     const url = targetOf(message);
     const resource = url && toResource(url.pathname);
-    if (url === undefined || resource === undefined)
-      throw new Refused(404, "SubCode=40400. Not Found. Name an entity.");
+    if (url === undefined || resource === undefined) throw failed("not-found", "Name an entity.");
     const { remote } = client;
     const namespace = isReset(resource) ? namespaceIn(url.searchParams) : undefined;
     // A test may reset a namespace without a token. A web page may not, and is recognized by its Origin header.
@@ -257,11 +250,8 @@ export class AdministrationApi {
     const entity = isUpdate
       ? await entities.update(resource.path, properties, keys)
       : await entities.create(kind, resource.path, properties, rule, keys);
-    return {
-      status,
-      type: "entry",
-      body: writeEntry(entryOf(entity, entityNode(entity, { host }, undefined)), origin),
-    };
+    const entry = entryOf(entity, entityNode(entity, { host }, undefined));
+    return { status, type: "entry", body: writeEntry(entry, origin) };
   }
 
   /** Forwarding needs the right Manage on the target too. @throws Refused */
@@ -436,10 +426,15 @@ function nothing(origin: Origin): Answer {
   return feed({ title: "Publicly Listed Services", path: "", entries: [] }, origin);
 }
 
+function failed(failure: AdministrationFailure, sentence: string): Refused {
+  const [status, prefix] = STATUS[failure];
+  return new Refused(status, `${prefix} ${sentence}`);
+}
+
 function invalid(sentence: string): Refused {
-  return new Refused(400, `SubCode=40000. Bad Request. ${sentence}.`);
+  return failed("invalid", `${sentence}.`);
 }
 
 function missing(name: string): Refused {
-  return new Refused(404, `SubCode=40400. Not Found. The messaging entity '${name}' could not be found.`);
+  return failed("not-found", `The messaging entity '${name}' could not be found.`);
 }

@@ -54,9 +54,9 @@ export function explorerRoutes<Path extends QueuePath>(
 ): readonly Route[] {
   const open = async (request: ApiRequest, api: Api): Promise<QueueExplorer> =>
     openQueue(request as RequestTo<Path>, api);
-  const move = async (request: ApiRequest & { body: Selected }, api: Api, target: MoveTarget): Promise<Answer> => {
-    const { body, signal, progress: onProgress } = request;
-    return ok(await (await open(request, api)).move(toSelection(body), target, { onProgress, signal }));
+  const move = async (request: ApiRequest, api: Api, selected: Selected, target: MoveTarget): Promise<Answer> => {
+    const { signal, progress: onProgress } = request;
+    return ok(await (await open(request, api)).move(toSelection(selected), target, { onProgress, signal }));
   };
   return [
     route(`GET ${path}/peek`, access, {
@@ -72,17 +72,18 @@ export function explorerRoutes<Path extends QueuePath>(
       }),
       run: async (request, api) => {
         const { options, signal } = request;
-        const count = Math.min(options.count, options.sequences?.length ?? options.count);
+        const { decode, offset, truncate, encoding: _, ...selected } = options;
+        const count = Math.min(selected.count, selected.sequences?.length ?? selected.count);
         const toItem = (message: BrowsedMessage): shown.Message => {
           const { sequence, exchange, routingKey, redelivered, returns, state, death, properties, time, body } =
             message;
           const place = { sequence, exchange, routing_key: routingKey, redelivered, returns, state, death };
-          const readable = options.decode ? toReadable(body, Math.floor(MAX_DECODED_PAGE_BYTES / count)) : undefined;
-          const text = readable?.text.slice(0, options.truncate) ?? "";
+          const readable = decode ? toReadable(body, Math.floor(MAX_DECODED_PAGE_BYTES / count)) : undefined;
+          const text = readable?.text.slice(0, truncate) ?? "";
           const decoded = readable && { ...readable, text, truncated: text.length < readable.text.length };
           return { ...place, properties, decoded, ...payloadOf(body, options), published_at: time };
         };
-        const page = await readPage(await open(request, api), { ...toSelection(options), count }, options.offset, {
+        const page = await readPage(await open(request, api), { ...toSelection(selected), count }, offset, {
           signal,
           onProgress: (scanned, found) => request.progress({ scanned, found: found.map(toItem) }),
         });
@@ -106,7 +107,10 @@ export function explorerRoutes<Path extends QueuePath>(
       body: Move,
       options: only({}),
       ...AUDITED,
-      run: (request, api) => move(request, api, toTarget(request.body)),
+      run: (request, api) => {
+        const { to_queue, to_exchange, routing_key, ...selected } = request.body;
+        return move(request, api, selected, toTarget({ to_queue, to_exchange, routing_key }));
+      },
     }),
     route(`POST ${path}/repair`, access, {
       summary: "Moves the message `sequence` with a new `payload` or changed `properties`",
@@ -129,7 +133,7 @@ export function explorerRoutes<Path extends QueuePath>(
       body: Selection,
       options: only({}),
       ...AUDITED,
-      run: (request, api) => move(request, api, { kind: "discard" }),
+      run: (request, api) => move(request, api, request.body, { kind: "discard" }),
     }),
   ];
 }
@@ -142,31 +146,12 @@ export const QUEUE_EXPLORER_ROUTES: readonly Route[] = explorerRoutes(
 
 type Selected = v.InferOutput<typeof Selection>;
 
-function toSelection(selected: Selected): MessageSelection {
-  const {
-    sequences,
-    message_id: messageId,
-    correlation_id: correlationId,
-    reason,
-    origin,
-    session,
-    header,
-    text,
-    state,
-    count,
-  } = selected;
+function toSelection({ sequences, message_id, correlation_id, ...filters }: Selected): MessageSelection {
   return {
+    ...filters,
     sequences: sequences && new Set(sequences),
-    looping: selected.looping,
-    messageId,
-    correlationId,
-    reason,
-    origin,
-    session,
-    header,
-    text,
-    state,
-    count,
+    messageId: message_id,
+    correlationId: correlation_id,
   };
 }
 

@@ -24,10 +24,10 @@ const denial: Access["denial"] = ({ session, peer }, { broker }) =>
 export const SERVICE_BUS_MONITOR: Access = { ...MONITOR, denial };
 export const SERVICE_BUS_ADMIN: Access = { ...ADMIN, denial };
 
-/** @throws Failure */
-function open({ broker: { serviceBus } }: Api): ServiceBusAdministration {
+/** A change that has written nothing when `signal` aborts is discarded. @throws Failure */
+function open({ broker: { serviceBus } }: Api, signal?: AbortSignal): ServiceBusAdministration {
   if (serviceBus === undefined) throw notFound("Service Bus is not served: set AMQP_SERVICEBUS=1");
-  return serviceBus;
+  return signal === undefined ? serviceBus : serviceBus.until(signal);
 }
 
 /** The properties that have an effect. An entity keeps any others that an SDK has set. */
@@ -106,24 +106,19 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     audit: ["kind"],
     run: async ({ entity, signal, body: { kind, properties } }, api) => {
       const given = Object.fromEntries(Object.entries(properties).map(([name, value]) => [name, String(value)]));
-      const present = await open(api).get(editable(entity));
+      const entities = open(api, signal);
+      const present = await entities.get(editable(entity));
       const known = [...ENTITY_PROPERTIES, ...Object.keys(present?.properties ?? {})];
       parse(only(v.entriesFromList(known, v.optional(text))), given);
       const isNew = present === undefined || kind !== undefined;
-      if (isNew)
-        await open(api)
-          .until(signal)
-          .create(kind ?? (splitSubscription(entity) ? "subscription" : "queue"), entity, given);
-      else
-        await open(api)
-          .until(signal)
-          .update(entity, (current) => ({ ...current, ...given }));
+      if (isNew) await entities.create(kind ?? (splitSubscription(entity) ? "subscription" : "queue"), entity, given);
+      else await entities.update(entity, (current) => ({ ...current, ...given }));
       return stored(isNew);
     },
   }),
   route("DELETE servicebus/:entity", SERVICE_BUS_ADMIN, {
     summary: "Deletes an entity with its messages",
-    run: ({ entity, signal }, api) => done(open(api).until(signal).delete(editable(entity))),
+    run: ({ entity, signal }, api) => done(open(api, signal).delete(editable(entity))),
   }),
   route("PUT servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
     summary: "Sets a rule's `filter`, which is SQL or the fields of a correlation filter, and its `action`",
@@ -136,16 +131,15 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
         ...(action && { action }),
         createdAt: Date.now(),
       };
-      const isNew = (await open(api).rule(editable(entity), name)) === undefined;
-      await (isNew
-        ? open(api).until(signal).createRule(entity, rule)
-        : open(api).until(signal).updateRule(entity, rule));
+      const entities = open(api, signal);
+      const isNew = (await entities.rule(editable(entity), name)) === undefined;
+      await (isNew ? entities.createRule(entity, rule) : entities.updateRule(entity, rule));
       return stored(isNew);
     },
   }),
   route("DELETE servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
     summary: "Deletes a rule",
-    run: ({ entity, name, signal }, api) => done(open(api).until(signal).deleteRule(editable(entity), name)),
+    run: ({ entity, name, signal }, api) => done(open(api, signal).deleteRule(editable(entity), name)),
   }),
   list(
     "GET servicebus/:entity/sessions",
@@ -160,11 +154,7 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     carries: "message",
     audit: false,
     run: ({ entity, body, signal }, api) =>
-      done(
-        open(api)
-          .until(signal)
-          .explorer.send(entity, toRestMessage(body.properties, decodePayload(body))),
-      ),
+      done(open(api, signal).explorer.send(entity, toRestMessage(body.properties, decodePayload(body)))),
   }),
   route("GET servicebus/:entity/match", SERVICE_BUS_MONITOR, {
     summary: "Lists the subscriptions that a message with the JSON `properties` would reach",
