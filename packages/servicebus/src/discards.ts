@@ -3,7 +3,7 @@ import type { DiscardRecorder } from "@amqp/core/ports";
 import { idToText } from "@amqp/protocols/shared";
 import { pathFromToken, pathOf, tokenIn } from "./descriptions/addresses.ts";
 import type { EntityRecords } from "./entities/records.ts";
-import type { EntityDiscard } from "./nats/store.ts";
+import type { EntityDiscard } from "./nats/store-listener.ts";
 
 export class EntityDiscards {
   readonly #recorder: DiscardRecorder;

@@ -31,7 +31,7 @@ export async function findOrRelay(
   for (let attempt = 0; attempt < 2; attempt++) {
     const isDone = await store.relay(request);
     if (isDone === true && request.action !== "hand-over") return true;
-    const adopted = await queue.adopt(tokenOf(request), { isHandedOver: isDone === true });
+    const adopted = await queue.adoptions.adopt(tokenOf(request), { isHandedOver: isDone === true });
     if (adopted !== undefined) return adopted;
     if (isDone === undefined) throw silentHolder();
   }

@@ -24,7 +24,8 @@ function stage() {
     remainderOf: async () => space.streamBytes,
     measured: undefined,
   };
-  const admission = new WriteAdmission(fake(space), fake(sizes), () => 0, "sb");
+  const makeRoom = vi.fn(async () => undefined);
+  const admission = new WriteAdmission(fake(space), fake(sizes), () => 0, "sb", makeRoom);
   admission.entities.set("q", { name: "q", token: "q", maxBytes: () => 100 });
   const send = (lengths: readonly number[], fields: object = {}) =>
     new Promise((resolve) => {
@@ -39,7 +40,7 @@ function stage() {
         (error) => resolve(`${error}`),
       );
     });
-  return { space, admission, send };
+  return { makeRoom, space, admission, send };
 }
 
 const message = (length: number) => ({ subject: "sb.q.m.active", payload: new Uint8Array(length) });
@@ -71,8 +72,8 @@ it.for([
 });
 
 it("a send takes the room that expired messages leave", async () => {
-  const { space, admission, send } = stage();
-  admission.makeRoom = async () => void space.streamBytes--;
+  const { space, makeRoom, send } = stage();
+  makeRoom.mockImplementation(async () => void space.streamBytes--);
   expect(await send([11])).toBe("stored");
 });
 

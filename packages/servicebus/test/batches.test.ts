@@ -4,12 +4,13 @@ import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { needs } from "@amqp/harness/platform.ts";
 import { confirmRefusal } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { SERVICE_BUS_ROOT as ROOT } from "../../core/src/nats/provision/specs.ts";
 import { isUnanswered } from "../../core/src/ports/jetstream.ts";
 import { bytes, Lines, Outcomes, text, until } from "../../core/test/nats/harness.ts";
 import type { NewMessage } from "../src/nats/batches.ts";
 import { Store } from "../src/nats/store.ts";
+import { NO_LISTENER } from "../src/nats/store-listener.ts";
 
 let server: NatsServer;
 let connections: readonly NatsConnection[];
@@ -79,19 +80,19 @@ it("answers every caller if the server is killed, and later stores the sends tha
 it("stores nothing that was decided under a lock until it knows whether the server has forgotten that", async () => {
   const [publishing] = connections as [NatsConnection];
   const delivering = await server.connect({ reconnectDelayHandler: () => 1_500 });
-  const slow = new Store({ publishing, delivering, stream: "SB", natsTimeout: 600_000, log });
-  let wasTold = false;
-  slow.restarted = () => {
-    wasTold = true;
-  };
+  const restarted = vi.fn();
+  const slow = new Store(
+    { publishing, delivering, stream: "SB", natsTimeout: 600_000, log },
+    { ...NO_LISTENER, restarted },
+  );
   await server.kill();
   await server.restart();
   await slow.append([toMessage("sent")], { kind: "upkeep" });
-  expect(wasTold).toBe(false);
+  expect(restarted).not.toHaveBeenCalled();
   for (const messages of [[toMessage("never")], [toMessage("never"), toMessage("never")]]) {
     await expect(slow.append(messages, { kind: "record" })).rejects.toMatchObject({ timeout: false });
   }
-  await until(() => wasTold);
+  await until(() => restarted.mock.calls.length > 0);
   await slow.append([toMessage("decided")], { kind: "record" });
   expect(await stored()).toBe("sent decided");
   await slow.close();

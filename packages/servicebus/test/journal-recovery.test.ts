@@ -52,14 +52,14 @@ it.for<[string, string[], number[], object]>([
     remove: vi.fn(),
   };
   const batches: string[] = [];
-  const journal = new Journal(fake(store), async (batch: readonly NewMessage[]) => {
+  const append = async (batch: readonly NewMessage[]) => {
     Object.assign(scene, scene.rival);
     const shown = batch.map(({ subject, headers }) => headers?.["Nats-Expected-Last-Subject-Sequence"] ?? subject);
     if (shown.at(-1) !== `${scene.sequence}`) return undefined;
     batches.push(shown.join(""));
     return ++scene.sequence;
-  });
-  journal.isServed = (subject) => subject !== scene.deleted;
+  };
+  const journal = new Journal(fake(store), append, (subject) => subject !== scene.deleted);
   expect(await journal.recover(1_000).catch(({ message }) => message)).toEqual(scene.failure);
   expect([batches, store.remove.mock.calls.flat()]).toEqual([expected, removed]);
   expect(store.purge.mock.calls).toEqual(removed.map((version) => [part, version]));

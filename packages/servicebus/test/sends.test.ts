@@ -48,8 +48,8 @@ it.for([
     broke: vi.fn(),
     publishBlocked: vi.fn(),
   };
-  const publisher = new Publisher(fake({ session: {} }), fake(target), fake(store), fake({}), fake(connection));
-  publisher.isServed = () => isServed;
+  const entity = { isServed: () => isServed, onUsed: vi.fn() };
+  const publisher = new Publisher(fake({ session: {} }), fake(target), fake(store), fake({}), fake(connection), entity);
   const settle = vi.fn();
   publisher.delivery(
     fake({
@@ -161,8 +161,8 @@ it.for([
 ] as const)("a transaction over %j is stored after '%s': %s", async ([used, end, isStored]) => {
   const commit = vi.fn().mockResolvedValue("stored");
   const parts = {
-    entities: new EntityTransactions(commit, 0, vi.fn()),
-    queues: new EntityTransactions(commit, 0, vi.fn()),
+    entities: new EntityTransactions(commit, vi.fn(), () => false),
+    queues: new EntityTransactions(commit, vi.fn(), () => false),
   };
   // Cast: a second set of entities stands for the queues, whose transactions differ only in their messages.
   const both = inEither(parts.entities, parts.queues as never);

@@ -24,7 +24,14 @@ function announcing(connection: NatsConnection, known: Partial<Gateways>) {
     follows: async () => undefined,
     ...known,
   };
-  const follower = { changed: vi.fn(), idle: () => undefined };
+  const follower = {
+    changed: vi.fn(),
+    idle: vi.fn(),
+    accessedAt: vi.fn(),
+    isKept: vi.fn(),
+    settle: vi.fn(),
+    held: vi.fn(),
+  };
   return new Announcements(connection, fake(gateways), follower, fake({ warn: vi.fn() }));
 }
 

@@ -52,6 +52,7 @@ export class EntityRecords implements Described {
   readonly #store: Store;
   readonly #replicated: ReplicatedQueues | undefined;
   readonly #subject: string;
+  readonly #changed: (path: string) => void;
   readonly #byPath: Map<string, CachedRecord> = new Map<string, CachedRecord>();
   /** The paths of each topic's subscriptions. */
   readonly #byTopic: Map<string, Set<string>> = new Map<string, Set<string>>();
@@ -62,10 +63,10 @@ export class EntityRecords implements Described {
   #announcedFailures = 0;
   /** The stream's first sequence at the latest check for a purge. */
   #checkedFirst = 0;
-  /** Called with the path, in lower case, of each entity that was made, changed or deleted, here or elsewhere. */
-  changed: (path: string) => void = () => undefined;
 
-  constructor(store: Store, replicated?: ReplicatedQueues) {
+  /** `changed` gets the lower-case path of each entity that was created, changed or deleted, on any gateway. */
+  constructor(store: Store, changed: (path: string) => void, replicated?: ReplicatedQueues) {
+    this.#changed = changed;
     this.#replicated = replicated;
     this.#store = store;
     this.#subject = `${store.root}.$entity`;
@@ -88,7 +89,7 @@ export class EntityRecords implements Described {
         missing.delete(path);
         if ((this.#byPath.get(path)?.sequence ?? 0) >= sequence) continue;
         this.#keep({ record, sequence });
-        this.changed(path);
+        this.#changed(path);
       }
       if (stored.length === 0) break;
     }
@@ -201,7 +202,7 @@ export class EntityRecords implements Described {
       const record = stored && (this.#parse(stored) ?? this.#byPath.get(path)?.record);
       if (stored === undefined || record === undefined) this.#forget(path);
       else this.#keep({ record, sequence: stored.sequence });
-      this.changed(path);
+      this.#changed(path);
       return this.#byPath.get(path)?.record;
     }
   }
@@ -219,7 +220,7 @@ export class EntityRecords implements Described {
     const sequence = await this.#append([record], [toMessage(this.#subject, record, kept?.sequence ?? 0)], signal);
     if (sequence === undefined) return false;
     this.#keep({ record, sequence });
-    this.changed(path);
+    this.#changed(path);
     await this.#announce(path);
     return true;
   }
@@ -252,7 +253,7 @@ export class EntityRecords implements Described {
         continue;
       }
       for (const [index, record] of some.entries()) this.#keep({ record, sequence: last - some.length + 1 + index });
-      for (const { path } of some) this.changed(pathOf(path));
+      for (const { path } of some) this.#changed(pathOf(path));
     }
     if (records.length > 0) await this.#announce(undefined);
     return refused;
@@ -267,7 +268,7 @@ export class EntityRecords implements Described {
         await this.#store.remove(kept.sequence);
         if (this.#byPath.get(path) !== kept) return [];
         this.#forget(path);
-        this.changed(path);
+        this.#changed(path);
         return [path];
       }),
     );

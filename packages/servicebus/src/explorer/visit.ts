@@ -14,9 +14,8 @@ export async function visitEntities<T>(
   const closers: (() => Promise<void> | void)[] = [];
   const open = async (given: StoreOptions): Promise<ExploredStream> => {
     const store = new Store({ ...given, visits: true });
-    const records = new EntityRecords(store);
+    const records: EntityRecords = new EntityRecords(store, (path) => entities.update(path));
     const entities = new Entities(records, { store, log: options.log });
-    records.changed = (path) => entities.update(path);
     closers.push(
       () => store.close(),
       () => entities.close(),

@@ -46,13 +46,18 @@ class EntityConfirms extends Confirms {
   }
 }
 
-export class Publisher implements IncomingLink, Revocable {
+/** The entity to which a link sends. */
+export interface PublisherEntity {
   /** Called at each send, and when the link has ended. */
-  onUsed: () => void = () => undefined;
+  onUsed(): void;
   /** False once the entity was deleted or disabled. */
-  isServed: () => boolean = () => true;
+  isServed(): boolean;
+}
+
+export class Publisher implements IncomingLink, Revocable {
   readonly #confirms: Confirms;
   readonly #target: Target;
+  readonly #entity: PublisherEntity;
   readonly #store: Store;
   readonly #connection: NodeConnection;
   readonly #flow: Flow;
@@ -68,10 +73,12 @@ export class Publisher implements IncomingLink, Revocable {
     store: Store,
     transactions: EntityTransactions,
     connection: NodeConnection,
+    entity: PublisherEntity,
   ) {
     this.#confirms = new EntityConfirms(link, { ...NOT_STORED, target: { entity: target.name } }, connection);
     this.#transactions = transactions;
     this.#target = target;
+    this.#entity = entity;
     this.#store = store;
     this.#unrouted = new HeldDeliveries(connection.input);
     this.#connection = connection;
@@ -101,14 +108,14 @@ export class Publisher implements IncomingLink, Revocable {
   async #acceptAfter(catchingUp: Promise<void>): Promise<void> {
     const [{ status }] = await Promise.allSettled([catchingUp]);
     for (const delivery of this.#unrouted.take()) {
-      if (status === "fulfilled" && this.isServed()) this.#accept(delivery);
+      if (status === "fulfilled" && this.#entity.isServed()) this.#accept(delivery);
       else this.#confirms.reject(delivery, UNCONFIRMED);
     }
   }
 
   #accept(delivery: IncomingDelivery): void {
     const { size, message: whole, link } = delivery;
-    this.onUsed();
+    this.#entity.onUsed();
     if (whole.length < size) {
       // The engine discarded the payload, because it exceeds the link's maximum size.
       this.#rejectLarge(delivery, size, Number(link.own.maxMessageSize));
@@ -172,7 +179,7 @@ export class Publisher implements IncomingLink, Revocable {
   /** Messages already received are still stored. */
   detached(): void {
     this.#confirms.forget();
-    this.onUsed();
+    this.#entity.onUsed();
   }
 
   /**

@@ -4,7 +4,7 @@
 
 import { ErrorCondition } from "@amqp/codec10";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
-import { type TransactionalState, Transactions, type Transactor } from "@amqp/protocols/shared";
+import { type Commit, type TransactionalState, Transactions, type Transactor } from "@amqp/protocols/shared";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
 import { type SentMessage, toCopies, type Write } from "../sending.ts";
@@ -16,14 +16,21 @@ const TOO_MANY = errorOf(
   ErrorCondition.RESOURCE_LIMIT_EXCEEDED,
   `Cannot send more than ${MAX_TIER_MESSAGES} messages in a single transaction.`,
 );
+/** Azure's limit. */
+const TRANSACTION_TIMEOUT_MS = 120_000;
 const TWO_STREAMS = "a transaction cannot cover both Service Bus entities and other queues or exchanges";
 
 /** Refuses an operation itself where it can, because the SDK for .NET reports every refused commit as "in doubt". */
 export class EntityTransactions extends Transactions<Write, HeldMessage> {
   /** Whether a transaction is limited to one entity and partition. */
-  isLimited: () => boolean = () => false;
+  readonly #isLimited: () => boolean;
   /** The bytes that each message will add to its entity. */
   readonly #shares: WeakMap<SentMessage, number> = new WeakMap();
+
+  constructor(commit: Commit<Write, HeldMessage>, timedOut: () => void, isLimited: () => boolean) {
+    super(commit, TRANSACTION_TIMEOUT_MS, timedOut);
+    this.#isLimited = isLimited;
+  }
 
   /**
    * Adds writes to a transaction. Returns the error if one of them is refused; the caller then fails the transaction.
@@ -38,7 +45,7 @@ export class EntityTransactions extends Transactions<Write, HeldMessage> {
 
   /** Checks the transaction's operations so far, with a further settlement. */
   refusalOf(state: TransactionalState, ...settled: readonly HeldMessage[]): Refusal | undefined {
-    if (!this.isLimited()) return undefined;
+    if (!this.#isLimited()) return undefined;
     return checkTransaction(this.#sentIn(state), [...this.deliveriesOf(state.txnId), ...settled]);
   }
 

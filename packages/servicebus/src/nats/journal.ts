@@ -15,7 +15,7 @@ import { decodeJournal, encodeJournal } from "./journal-format.ts";
 import { marksOf } from "./marks.ts";
 
 /** The members of `Store` that the journal uses. */
-interface JournalStore {
+export interface JournalStore {
   readonly root: string;
   readonly timeout: number;
   readonly largest: number;
@@ -51,13 +51,14 @@ const CURSOR_SUBJECT = /\.\$journal\.[^.]+(\.headers)?$/;
 
 export class Journal {
   /** False for the subject of an entity that was deleted since the write. */
-  isServed: (subject: string) => boolean = () => true;
+  readonly #isServed: (subject: string) => boolean;
   readonly #store: JournalStore;
   readonly #appendBatch: AppendBatch;
   /** The cursor subjects of this gateway's writes in progress. */
   readonly #writing: Set<string> = new Set();
 
-  constructor(store: JournalStore, appendBatch: AppendBatch) {
+  constructor(store: JournalStore, appendBatch: AppendBatch, isServed: (subject: string) => boolean) {
+    this.#isServed = isServed;
     this.#store = store;
     this.#appendBatch = appendBatch;
   }
@@ -124,7 +125,7 @@ export class Journal {
       const step = async (): Promise<Cursor> => {
         const served = copies
           .slice(from, end)
-          .filter(({ subject, headers }) => this.isServed(headers?.["Nats-Scheduler"] ?? subject));
+          .filter(({ subject, headers }) => this.#isServed(headers?.["Nats-Scheduler"] ?? subject));
         const batch = [...(await this.#withoutOwnMarks(served, copies[from - 1])), toMessage(subject, next)];
         // The copies were admitted with the journal.
         const version = await this.#appendBatch(batch, { kind: "upkeep" });

@@ -51,3 +51,8 @@ export function sequenceOf(token: Uint8Array): number {
   for (let at = SEQUENCE_OFFSET; at < TOKEN_BYTES; at++) number = number * 256 + (token[at] ?? 0);
   return number;
 }
+
+/** Identifies a message and the version of its record, for a lock token. */
+export function stampOf(time: number, recordVersion: number = 0): number {
+  return time + recordVersion;
+}

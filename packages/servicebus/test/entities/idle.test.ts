@@ -71,13 +71,18 @@ async function open(): Promise<LocalGateway> {
   const [publishing, delivering] = [await connect({ servers: nats.url }), await connect({ servers: nats.url })];
   const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 30_000, log });
   await store.open();
-  const records = new EntityRecords(store);
+  const records: EntityRecords = new EntityRecords(store, (path) => entities.update(path));
   const entities = new Entities(records, { store, log });
   const idle = new IdleEntities({ entities, records, store, verdicts, log, now: () => now });
-  records.changed = (path) => entities.update(path);
   const lease = crypto.randomUUID();
   running.set(lease, records);
-  store.follow(gatewaysOf(lease), { changed: (path) => records.follow(path), idle: (path) => idle.idle(path) });
+  store.follow(gatewaysOf(lease), {
+    changed: (path) => records.follow(path),
+    idle: (path) => idle.idle(path),
+    accessedAt: (path) => entities.accessedAt(path),
+    isKept: (path) => entities.keepers.has(path),
+    settle: async () => false,
+  });
   await records.open();
   const close = async (storesUse = true): Promise<void> => {
     if (storesUse) await idle.storeUses();

@@ -188,16 +188,18 @@ describe("a journal", () => {
 
   it("stores no copy if its first batch is refused", async () => {
     const append = vi.fn().mockResolvedValueOnce(undefined).mockResolvedValue(1);
-    expect(await new Journal(fake(storeOf()), append).append([COPY], { kind: "commit" })).toBeUndefined();
+    expect(await new Journal(fake(storeOf()), append, () => true).append([COPY], { kind: "commit" })).toBeUndefined();
     expect(append).toHaveBeenCalledOnce();
   });
 
   it("stays for the recovery if its copies fail, and reports no rollback", async () => {
     const store = storeOf();
     const append = vi.fn().mockResolvedValueOnce(1).mockRejectedValue(new Error("full"));
-    await expect(new Journal(fake(store), append).append([COPY], { kind: "commit" })).rejects.toMatchObject({
-      timeout: true,
-    });
+    await expect(new Journal(fake(store), append, () => true).append([COPY], { kind: "commit" })).rejects.toMatchObject(
+      {
+        timeout: true,
+      },
+    );
     expect(store.purge).not.toHaveBeenCalled();
   });
 });

@@ -15,6 +15,7 @@ import { readOptions } from "../../src/descriptions/description.ts";
 import { Consumer } from "../../src/links/consumer.ts";
 import { LockJobs } from "../../src/links/jobs.ts";
 import { Store } from "../../src/nats/store.ts";
+import { NO_LISTENER } from "../../src/nats/store-listener.ts";
 import type { HeldMessage, Taken } from "../../src/queue/held-message.ts";
 import { Queue, type QueueContext } from "../../src/queue/queue.ts";
 import { Sessions } from "../../src/queue/sessions.ts";
@@ -41,12 +42,12 @@ class LocalGateway {
     this.context = context;
     const deadLetters = new Queue("orders/$deadletterqueue", "orders$dlq", settings, undefined, context);
     this.queue = new Queue("orders", "orders", settings, deadLetters, context);
-    store.restarted = () => this.queue.loseLocks();
   }
 
   static async open(): Promise<LocalGateway> {
     const [publishing, delivering] = [await server.connect(), await server.connect()];
-    const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 60_000, log: new Lines() });
+    const listener = { ...NO_LISTENER, restarted: (): void => gateway.queue.loseLocks() };
+    const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 60_000, log: new Lines() }, listener);
     await store.open();
     const gateway = new LocalGateway(store, [publishing, delivering]);
     await gateway.queue.open();
@@ -216,7 +217,15 @@ it("sends nothing in receive-and-delete mode if the lock ends before the deletio
   const calls = { send: vi.fn(), detach: vi.fn(), reserve: vi.fn(), cancelReservation: vi.fn() };
   const link = { presettled: true, detached: false, session: {}, credit: 1, ...calls };
   const connection = { ready: () => new Promise(() => undefined), remote: "client", traffic: {}, recordError: vi.fn() };
-  const consumer = new Consumer(fake(link), gateway.queue, fake({}), fake(connection), new LockJobs());
+  const consumer = new Consumer(fake(link), gateway.queue, {
+    transactions: fake({}),
+    connection: fake(connection),
+    jobs: new LockJobs(),
+    session: undefined,
+    select: undefined,
+    onUsed: vi.fn(),
+    onEnded: vi.fn(),
+  });
   const pulled = await gateway.pull();
   gateway.queue.lockedUntil = performance.now();
   consumer.message(pulled);

@@ -11,7 +11,7 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
     ],
   ],
   "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", growthRatio: 3 / 4, ', ""]],
-  "adoption-unstored": [["queue/queue.ts", "await this.lockLeases.write(held, held.until);", ""]],
+  "adoption-unstored": [["queue/adoptions.ts", "await queue.lockLeases.write(held, held.until);", ""]],
   "crash-forgotten": [["gateways/departures.ts", 'isLoss && source !== "serving"', "false"]],
   "growth-unmeasured": [["nats/write-kinds.ts", ", growthRatio: 1 / 2", ""]],
   "credit-trusted": [["links/jobs.ts", "SESSION_QUIET_MS = 1_000", "SESSION_QUIET_MS = 0"]],
