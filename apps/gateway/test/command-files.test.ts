@@ -8,8 +8,8 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { Command } from "commander";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { writeManifest } from "../../../packages/admin/src/backup/archive.ts";
-import { addBackup } from "../src/cli/backup.ts";
 import { writePrivateFile } from "../src/cli/private-file.ts";
+import { addBackup } from "../src/cli/transfer/backup.ts";
 import type { Env } from "./config/parsed.ts";
 
 function run(args: readonly string[], env: Env): Promise<unknown> {

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { fake } from "@amqp/harness/fake.ts";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Management } from "../../../packages/protocols/src/management/management.ts";
-import { consume } from "../src/cli/messages.ts";
+import { consume } from "../src/cli/messages/messages.ts";
 
 it.for([
   [undefined, "complete", "fulfilled"],

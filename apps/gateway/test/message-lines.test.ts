@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { fromJsonLine, readBody, splitLines } from "../src/cli/message-lines.ts";
+import { fromJsonLine, readBody, splitLines } from "../src/cli/messages/message-lines.ts";
 
 it.each([
   ["[]", "must be a JSON object"],

@@ -1,6 +1,6 @@
 // The settings that select users or Service Bus keys.
 import { expect, it } from "vitest";
-import { showConfig } from "../src/cli/config.ts";
+import { showConfig } from "../src/cli/serving/config.ts";
 import { gatherSettings } from "../src/config/sources/gather.ts";
 import { config, error } from "./config/parsed.ts";
 

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { showConfig } from "../../src/cli/config.ts";
+import { showConfig } from "../../src/cli/serving/config.ts";
 import { gatherSettings, parseConfigFile } from "../../src/config/sources/gather.ts";
 import { config, error } from "./parsed.ts";
 

@@ -3,9 +3,9 @@
  * Passwords and the like are masked.
  */
 import { stringify } from "smol-toml";
-import { readAuthMode } from "../config/auth/users.ts";
-import { SETTING_NAMES, SETTINGS, type SettingName } from "../config/settings/settings.ts";
-import { fileKey, type Gathered, type Given } from "../config/sources/gather.ts";
+import { readAuthMode } from "../../config/auth/users.ts";
+import { SETTING_NAMES, SETTINGS, type SettingName } from "../../config/settings/settings.ts";
+import { fileKey, type Gathered, type Given } from "../../config/sources/gather.ts";
 
 const MASK = "***";
 

@@ -4,9 +4,9 @@ import process from "node:process";
 import type { MigrateOptions, Report } from "@amqp/admin/migrate";
 import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { examples, machine } from "./command.ts";
-import { clearProgress, escapeLine, print, printError, printJson, printTable, warn, withProgress } from "./output.ts";
-import { addPlace, readPlace, stoppable, visit } from "./visit.ts";
+import { examples, machine } from "../command.ts";
+import { clearProgress, escapeLine, print, printError, printJson, printTable, warn, withProgress } from "../output.ts";
+import { addPlace, readPlace, stoppable, visit } from "../visit.ts";
 
 const URL_VARIABLE = "MIGRATE_URL";
 const BAR_WIDTH = 24;

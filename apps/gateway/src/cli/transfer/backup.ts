@@ -30,12 +30,12 @@ import {
 import { findNatsServer } from "@amqp/embedded-nats/install";
 import { BootError } from "@amqp/util";
 import type { Command } from "commander";
-import { addSettings } from "../config/sources/options.ts";
-import { read } from "../config/sources/values.ts";
-import { createErrorLog } from "../telemetry/log.ts";
-import { examples, settingsOf } from "./command.ts";
-import { print, printError, printTable, warn, withProgress } from "./output.ts";
-import { addPlace, type Place, readPlace, withNats } from "./visit.ts";
+import { addSettings } from "../../config/sources/options.ts";
+import { read } from "../../config/sources/values.ts";
+import { createErrorLog } from "../../telemetry/log.ts";
+import { examples, settingsOf } from "../command.ts";
+import { print, printError, printTable, warn, withProgress } from "../output.ts";
+import { addPlace, type Place, readPlace, withNats } from "../visit.ts";
 
 export function addBackup(line: Command): void {
   addPlace(line.command("backup <folder>"), { coversAll: true })

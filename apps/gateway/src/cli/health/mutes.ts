@@ -4,9 +4,9 @@ import process from "node:process";
 import { clearMute, MAX_PERIOD_SECONDS, type MuteTarget, muteToJson, readMutes, setMute } from "@amqp/admin/commands";
 import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError } from "commander";
-import { addCommand, JSON_IN_PIPE } from "./command.ts";
-import { printJson, printTable } from "./output.ts";
-import { addPlace, manage, manageExisting, visitEntities } from "./visit.ts";
+import { addCommand, JSON_IN_PIPE } from "../command.ts";
+import { printJson, printTable } from "../output.ts";
+import { addPlace, manage, manageExisting, visitEntities } from "../visit.ts";
 
 const TYPES = {
   queue: "a queue",

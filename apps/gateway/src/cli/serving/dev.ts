@@ -3,11 +3,11 @@
 import { CA_PATH } from "@amqp/admin";
 import { findNatsServer } from "@amqp/embedded-nats/install";
 import { isLoopback } from "@amqp/util";
-import { addressesOf, EMULATOR_KEY } from "../boot/addresses.ts";
-import type { Gateway } from "../boot/boot.ts";
-import type { Config } from "../config/config.ts";
-import { readVersion } from "../version.ts";
-import { print, printError } from "./output.ts";
+import { addressesOf, EMULATOR_KEY } from "../../boot/addresses.ts";
+import type { Gateway } from "../../boot/boot.ts";
+import type { Config } from "../../config/config.ts";
+import { readVersion } from "../../version.ts";
+import { print, printError } from "../output.ts";
 import { serve } from "./serve.ts";
 
 /** Resolves to the exit code. */

@@ -1,6 +1,6 @@
 /** `amqp-gateway servicebus export`: writes the entities of an Azure Service Bus namespace as Config.json. */
 import { writeFileSync } from "node:fs";
-import { print, printError, withProgress } from "./output.ts";
+import { print, printError, withProgress } from "../output.ts";
 
 /** To a file, or standard output. @throws BootError */
 export async function writeEntities(connection: string, file: string | undefined): Promise<void> {
