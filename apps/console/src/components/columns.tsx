@@ -4,8 +4,8 @@ import type { JSX } from "preact";
 import type { Binding, MessageStats, Point } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { linkTo, type Route } from "../route.ts";
-import { duration, octets, rate } from "../words.ts";
-import type { Column } from "./table.tsx";
+import { count, duration, octets, rate } from "../words.ts";
+import { type Column, numberColumn } from "./table.tsx";
 
 /** Whether a list shows all virtual hosts. */
 export const isOfAll = ({ query }: Route): boolean => query.has("all");
@@ -51,7 +51,7 @@ export function rateColumn(title: string, of: string): Column<Rated> {
     const details = stats?.[`${of}_details`];
     return typeof details === "object" ? rate(details.rate) : "";
   };
-  return { title, sort: `message_stats.${of}_details.rate`, isNumber: true, cell };
+  return numberColumn(title, `message_stats.${of}_details.rate`, cell);
 }
 
 /** `of` is a counter in `message_stats`. */
@@ -59,18 +59,24 @@ export const totalOf = ({ message_stats: stats }: Rated, of: string): number => 
 
 export const IN_AND_OUT: readonly Column<Rated>[] = [rateColumn("In/s", "publish"), rateColumn("Out/s", "deliver_get")];
 
+type Holding = { readonly messages_unacknowledged: number };
+
+export const UNACKED: Column<Holding> = numberColumn("Unacked", "messages_unacknowledged", (item) =>
+  count(item.messages_unacknowledged),
+);
+
 type Sized = { readonly message_bytes?: number | undefined };
 
 export const sizeOf = ({ message_bytes: bytes }: Sized): string => (bytes === undefined ? "…" : octets(bytes));
 
-export const SIZE: Column<Sized> = { title: "Size", sort: "message_bytes", isNumber: true, cell: sizeOf };
+export const SIZE: Column<Sized> = numberColumn("Size", "message_bytes", sizeOf);
 
-export const AGE: Column<{ readonly message_age?: number | undefined }> = {
-  title: "Oldest",
-  sort: "message_age",
-  isNumber: true,
-  cell: ({ message_age: age }) => (age === undefined ? "" : duration(1000 * age)),
-};
+type Aged = { readonly message_age?: number | undefined };
+
+export const ageOf = ({ message_age: age }: Aged): string | undefined =>
+  age === undefined ? undefined : duration(1000 * age);
+
+export const AGE: Column<Aged> = numberColumn("Oldest", "message_age", (item) => ageOf(item) ?? "");
 
 /** A link whose text wraps after a separator, where it has one. */
 export function NameLink({ href, name }: { readonly href: string; readonly name: string }): JSX.Element {

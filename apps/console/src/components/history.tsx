@@ -15,6 +15,11 @@ export const DEPTH: readonly Line[] = [
   { label: "Unacknowledged", of: "unacked", color: "--amber", dash: [6, 4] },
 ];
 
+export const ENTITY_DEPTH: typeof DEPTH = [
+  { label: "Active", of: "active", color: "--blue" },
+  { label: "Dead letters", of: "dead_letters", color: "--red", dash: [6, 4] },
+];
+
 export const RATES: readonly Line[] = [
   { label: "Incoming", of: "publish", color: "--blue" },
   { label: "Delivered", of: "deliver_get", color: "--green" },

@@ -92,6 +92,30 @@ export function LiveTable<T>({ live, items = [], none, ...table }: LiveTableProp
   );
 }
 
+/** A column of numbers, which the API sorts by the field `sort`. */
+export function numberColumn<T>(title: string, sort: string, cell: Column<T>["cell"]): Column<T> {
+  return { title, sort, isNumber: true, cell };
+}
+
+interface SectionProps {
+  readonly title: string;
+  /** The buttons beside the title. */
+  readonly tools: ComponentChildren;
+  readonly children: ComponentChildren;
+}
+
+export function Section({ title, tools, children }: SectionProps): JSX.Element {
+  return (
+    <section>
+      <div class="tools">
+        <h2>{title}</h2>
+        {tools}
+      </div>
+      {children}
+    </section>
+  );
+}
+
 /** The last column of a table, with the buttons of each row. */
 export function actionsColumn<T>(cell: Column<T>["cell"]): Column<T> {
   return { title: "Actions", isAction: true, cell };

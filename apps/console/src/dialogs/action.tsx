@@ -1,6 +1,7 @@
 /** Actions: a button opens a dialog that says what will happen, and nothing changes until it is submitted. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { failureOf, refresh } from "../api/live.ts";
 import { Trouble } from "../components/table.tsx";
@@ -32,6 +33,11 @@ interface ActionProps extends Dialog {
   readonly name?: string;
   /** The user needs this tag, or `administrator`. */
   readonly tag?: string;
+}
+
+/** Returns the `run` of a dialog that sends one DELETE request. */
+export function deleting(path: string, result: string): Dialog["run"] {
+  return () => send("DELETE", path).then(() => result);
 }
 
 let open: (dialog: Dialog) => void = () => undefined;

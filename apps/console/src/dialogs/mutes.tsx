@@ -5,7 +5,7 @@ import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, Table } from "../components/table.tsx";
 import { duration } from "../words.ts";
-import { Action } from "./action.tsx";
+import { Action, deleting } from "./action.tsx";
 import { Field } from "./fields.tsx";
 
 const POLL_INTERVAL_MS = 10_000;
@@ -105,10 +105,7 @@ const COLUMNS: readonly Column<Mute>[] = [
       title={`Unmute ${kind} for the ${type} ${name}`}
       verb="Unmute"
       tag="policymaker"
-      run={async () => {
-        await send("DELETE", pathOf("mutes", vhost, type, name, kind));
-        return `Unmuted ${kind} for the ${type} ${name}.`;
-      }}
+      run={deleting(pathOf("mutes", vhost, type, name, kind), `Unmuted ${kind} for the ${type} ${name}.`)}
     />
   )),
 ];

@@ -1,7 +1,7 @@
 /** The dialogs that declare queues and exchanges, bind them, and publish. */
 import type { JSX } from "preact";
 import { type Binding, pathOf, send } from "../api/api.ts";
-import { Action } from "./action.tsx";
+import { Action, deleting } from "./action.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field } from "./fields.tsx";
 import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, MESSAGE_PROPERTIES, QUEUE_ARGUMENTS } from "./keys.ts";
@@ -94,10 +94,7 @@ export function Unbind({ vhost, binding }: { readonly vhost: string; readonly bi
       title={`Unbind ${destination} from ${source}?`}
       verb="Unbind"
       isDestructive
-      run={async () => {
-        await send("DELETE", pathOf("bindings", vhost, "e", source, type.charAt(0), destination, id));
-        return "Removed the binding.";
-      }}
+      run={deleting(pathOf("bindings", vhost, "e", source, type.charAt(0), destination, id), "Removed the binding.")}
     >
       <p>
         The {type} will no longer receive messages through the binding key “{key}”.
@@ -159,10 +156,7 @@ export function Remove({ what, path, warning = "", label, ...others }: RemovePro
       title={`Delete ${what}?`}
       verb="Delete"
       isDestructive
-      run={async () => {
-        await send("DELETE", path);
-        return `Deleted ${what}.`;
-      }}
+      run={deleting(path, `Deleted ${what}.`)}
     >
       <p>{warning} This cannot be undone.</p>
     </Action>

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { checkIsNew, get, pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
-import { actionsColumn, type Column, LiveTable, Table, Trouble } from "../components/table.tsx";
+import { actionsColumn, type Column, LiveTable, Section, Table, Trouble } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Checks, Field } from "../dialogs/fields.tsx";
 import { Remove } from "../dialogs/topology-actions.tsx";
@@ -78,11 +78,7 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
         </div>
         <LiveTable live={users} caption="Users" columns={userColumns} items={users.data} none="No users." />
       </section>
-      <section>
-        <div class="tools">
-          <h2>Permissions</h2>
-          <EditPermission users={names} vhosts={vhosts} />
-        </div>
+      <Section title="Permissions" tools={<EditPermission users={names} vhosts={vhosts} />}>
         <LiveTable
           live={permissions}
           caption="Permissions"
@@ -90,7 +86,7 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
           items={permissions.data}
           none="No permissions have been granted."
         />
-      </section>
+      </Section>
       {hasProfile && <TopicPermissions users={names} vhosts={vhosts} />}
       <Limits kind="user" owners={names} />
     </>

@@ -1,13 +1,13 @@
 /** The lists of connections and channels, and one connection with its channels. */
 
 import type { JSX } from "preact";
-import { type Channel, type Connection, pathOf, send } from "../api/api.ts";
+import { type Channel, type Connection, pathOf } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
-import { IN_AND_OUT, isOfAll, rateColumn, totalOf, vhostColumn } from "../components/columns.tsx";
+import { IN_AND_OUT, isOfAll, rateColumn, totalOf, UNACKED, vhostColumn } from "../components/columns.tsx";
 import { type Line, LiveRates, UNROUTABLE } from "../components/history.tsx";
 import { ConnectionLink } from "../components/links.tsx";
-import { type Column, Facts, List, LiveTable, Trouble, Waiting } from "../components/table.tsx";
-import { Action } from "../dialogs/action.tsx";
+import { type Column, Facts, List, LiveTable, numberColumn, Trouble, Waiting } from "../components/table.tsx";
+import { Action, deleting } from "../dialogs/action.tsx";
 import { linkTo, type Route } from "../route.ts";
 import { count, duration } from "../words.ts";
 
@@ -57,20 +57,10 @@ const CONNECTIONS: readonly Column<Connection>[] = [
   { title: "User", sort: "user", cell: ({ user }) => user },
   { title: "Protocol", sort: "protocol", cell: ({ protocol }) => <span class="whole">{protocol}</span> },
   { title: "Client", cell: ({ client_properties: { product = "" } }) => <span class="words">{String(product)}</span> },
-  { title: "Channels", sort: "channels", isNumber: true, cell: ({ channels }) => count(channels) },
-  {
-    title: "Unacked",
-    sort: "messages_unacknowledged",
-    isNumber: true,
-    cell: (connection) => count(connection.messages_unacknowledged),
-  },
+  numberColumn("Channels", "channels", ({ channels }) => count(channels)),
+  UNACKED,
   ...IN_AND_OUT,
-  {
-    title: "Connected for",
-    sort: "connected_at",
-    isNumber: true,
-    cell: ({ connected_at: since }) => duration(Date.now() - since),
-  },
+  numberColumn("Connected for", "connected_at", ({ connected_at: since }) => duration(Date.now() - since)),
 ];
 
 export function Channels({ route, vhost }: ListedProps): JSX.Element {
@@ -103,39 +93,16 @@ export function Channels({ route, vhost }: ListedProps): JSX.Element {
 const most = (prefetch: number): string => (prefetch === 0 ? "unlimited" : count(prefetch));
 
 const CHANNEL: readonly Column<Channel>[] = [
-  { title: "Consumers", sort: "consumer_count", isNumber: true, cell: (channel) => count(channel.consumer_count) },
-  {
-    title: "Consumer prefetch",
-    sort: "prefetch_count",
-    isNumber: true,
-    cell: (channel) => most(channel.prefetch_count),
-  },
-  {
-    title: "Channel prefetch",
-    sort: "global_prefetch_count",
-    isNumber: true,
-    cell: (channel) => most(channel.global_prefetch_count),
-  },
-  {
-    title: "Unacked",
-    sort: "messages_unacknowledged",
-    isNumber: true,
-    cell: (channel) => count(channel.messages_unacknowledged),
-  },
-  {
-    title: "Unconfirmed",
-    sort: "messages_unconfirmed",
-    isNumber: true,
-    cell: (channel) => (channel.confirm ? count(channel.messages_unconfirmed) : ""),
-  },
+  numberColumn("Consumers", "consumer_count", (channel) => count(channel.consumer_count)),
+  numberColumn("Consumer prefetch", "prefetch_count", (channel) => most(channel.prefetch_count)),
+  numberColumn("Channel prefetch", "global_prefetch_count", (channel) => most(channel.global_prefetch_count)),
+  UNACKED,
+  numberColumn("Unconfirmed", "messages_unconfirmed", (channel) =>
+    channel.confirm ? count(channel.messages_unconfirmed) : "",
+  ),
   ...IN_AND_OUT,
   rateColumn("Acks/s", "ack"),
-  {
-    title: "Discarded",
-    sort: "message_stats.drop_unroutable",
-    isNumber: true,
-    cell: (channel) => count(totalOf(channel, "drop_unroutable")),
-  },
+  numberColumn("Discarded", "message_stats.drop_unroutable", (channel) => count(totalOf(channel, "drop_unroutable"))),
 ];
 
 const LINES: readonly Line[] = [
@@ -162,10 +129,7 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
             verb="Close"
             isDestructive
             next={linkTo("connections", vhost)}
-            run={async () => {
-              await send("DELETE", path);
-              return "Closed the connection.";
-            }}
+            run={deleting(path, "Closed the connection.")}
           >
             <p>Its unacknowledged messages are requeued, and its exclusive queues are deleted.</p>
           </Action>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { pathOf, send } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
-import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
+import { actionsColumn, type Column, LiveTable, Section } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Field } from "../dialogs/fields.tsx";
 import { Remove } from "../dialogs/topology-actions.tsx";
@@ -44,13 +44,9 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
     )),
   ];
   return (
-    <section>
-      <div class="tools">
-        <h2>{title} limits</h2>
-        <EditLimit kind={kind} owners={owners} />
-      </div>
+    <Section title={`${title} limits`} tools={<EditLimit kind={kind} owners={owners} />}>
       <LiveTable live={live} caption={`${title} limits`} columns={columns} items={limits} none="No limits are set." />
-    </section>
+    </Section>
   );
 }
 
@@ -115,11 +111,7 @@ const TOPIC_COLUMNS: readonly Column<TopicPermission>[] = [
 export function TopicPermissions(props: TopicProps): JSX.Element {
   const live = useLive<readonly TopicPermission[]>("topic-permissions", 0);
   return (
-    <section>
-      <div class="tools">
-        <h2>Topic permissions</h2>
-        <EditTopicPermission {...props} />
-      </div>
+    <Section title="Topic permissions" tools={<EditTopicPermission {...props} />}>
       <LiveTable
         live={live}
         caption="Topic permissions"
@@ -127,7 +119,7 @@ export function TopicPermissions(props: TopicProps): JSX.Element {
         items={live.data}
         none="No topic permissions are set, so every routing key is allowed."
       />
-    </section>
+    </Section>
   );
 }
 

@@ -6,7 +6,7 @@ import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
 import { actionsColumn, type Column, Table, Trouble } from "../components/table.tsx";
-import { Action } from "../dialogs/action.tsx";
+import { Action, deleting } from "../dialogs/action.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { Field } from "../dialogs/fields.tsx";
 import {
@@ -31,6 +31,10 @@ type Shovel = {
   readonly failed?: number;
   readonly last_error?: string;
 } & Readonly<Partial<Record<`${"src" | "dest"}_${"uri" | "queue" | "exchange" | "subject"}`, string>>>;
+
+type StoredShovel = Pick<Shovel, "vhost" | "name"> & { readonly value: Value };
+
+const parameterPath = (...parts: readonly string[]): string => pathOf("parameters", "shovel", ...parts);
 
 const TAG = "policymaker";
 const POLL_INTERVAL_MS = 2_000;
@@ -100,14 +104,10 @@ function kindOf(value: Value): Kind {
 
 export function Shovels({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
   const { tags } = useCapabilities();
-  const pathIn = (...vhosts: readonly string[]): string => pathOf("parameters", "shovel", ...vhosts);
   const chosen = isOfAll(route) ? [] : [vhost];
   const mayEdit = tags.includes(TAG) || tags.includes("administrator");
   const { data = [], error } = useLive<readonly Shovel[]>(pathOf("shovels", ...chosen), POLL_INTERVAL_MS);
-  const stored = useLive<readonly { readonly vhost: string; readonly name: string; readonly value: Value }[]>(
-    mayEdit ? pathIn(...chosen) : undefined,
-    POLL_INTERVAL_MS,
-  );
+  const stored = useLive<readonly StoredShovel[]>(mayEdit ? parameterPath(...chosen) : undefined, POLL_INTERVAL_MS);
   const columns: readonly Column<Shovel>[] = [
     { title: "Name", cell: ({ name }) => name },
     ...vhostColumn(route),
@@ -124,13 +124,12 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
     { title: "Destination", cell: (shovel) => <End shovel={shovel} end="dest" /> },
     { title: "Forwarded", isNumber: true, cell: ({ forwarded }) => forwarded },
     actionsColumn(({ name, vhost }) => {
-      const path = pathIn(vhost);
-      const value = stored.data?.find((each) => each.name === name && each.vhost === vhost)?.value;
+      const shovel = stored.data?.find((each) => each.name === name && each.vhost === vhost);
       return (
         <div class="actions">
-          {value !== undefined && <EditShovel path={path} name={name} value={value} />}
+          {shovel !== undefined && <EditShovel shovel={shovel} />}
           <Restart vhost={vhost} name={name} />
-          <Remove what={`the shovel ${name}`} path={`${path}/${pathOf(name)}`} tag={TAG} />
+          <Remove what={`the shovel ${name}`} path={parameterPath(vhost, name)} tag={TAG} />
         </div>
       );
     }),
@@ -142,7 +141,7 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
           <ChooseVhost />
         ) : (
           [MESSAGES, EVENTS_FROM_NATS, EVENTS_TO_NATS, CALLS_FROM_NATS, CALLS_TO_NATS].map((kind) => (
-            <NewShovel key={kind.label} kind={kind} path={pathIn(vhost)} vhost={vhost} />
+            <NewShovel key={kind.label} kind={kind} vhost={vhost} />
           ))
         )}
       </div>
@@ -178,15 +177,7 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
   );
 }
 
-function NewShovel({
-  kind,
-  path,
-  vhost,
-}: {
-  readonly kind: Kind;
-  readonly path: string;
-  readonly vhost: string;
-}): JSX.Element {
+function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: string }): JSX.Element {
   const local = `amqp:///${encodeURIComponent(vhost)}`;
   return (
     <Action
@@ -197,10 +188,10 @@ function NewShovel({
       tag={kind.tag}
       run={async (form) => {
         const name = form.text("name");
-        await checkIsNew(path, "shovel", name);
+        await checkIsNew(parameterPath(vhost), "shovel", name);
         const entries = Object.entries(form.object("definition"));
         const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !isOptional(key, kind)));
-        await send("PUT", `${path}/${pathOf(name)}`, { value });
+        await send("PUT", parameterPath(vhost, name), { value });
         return `Saved the shovel ${name}.`;
       }}
     >
@@ -210,15 +201,7 @@ function NewShovel({
   );
 }
 
-function EditShovel({
-  path,
-  name,
-  value,
-}: {
-  readonly path: string;
-  readonly name: string;
-  readonly value: Value;
-}): JSX.Element {
+function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: StoredShovel }): JSX.Element {
   const title = `Edit the shovel ${name}`;
   const { tag, keys } = kindOf(value);
   return (
@@ -229,7 +212,7 @@ function EditShovel({
       verb="Save"
       tag={tag}
       run={async (form) => {
-        await send("PUT", `${path}/${pathOf(name)}`, { value: form.object("definition") });
+        await send("PUT", parameterPath(vhost, name), { value: form.object("definition") });
         return `Saved the shovel ${name}.`;
       }}
     >
@@ -247,10 +230,7 @@ function Restart({ vhost, name }: { readonly vhost: string; readonly name: strin
       title={`Restart the shovel ${name}?`}
       verb="Restart"
       tag={TAG}
-      run={async () => {
-        await send("DELETE", pathOf("shovels", "vhost", vhost, name, "restart"));
-        return `Restarted the shovel ${name}.`;
-      }}
+      run={deleting(pathOf("shovels", "vhost", vhost, name, "restart"), `Restarted the shovel ${name}.`)}
     >
       <p>The shovel requeues its unconfirmed messages and reconnects.</p>
     </Action>
