@@ -13,6 +13,7 @@ import { addBackup } from "../src/cli/transfer/backup.ts";
 import type { Env } from "./config/parsed.ts";
 
 function run(args: readonly string[], env: Env): Promise<unknown> {
+  vi.unstubAllEnvs();
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
   onTestFinished(() => void vi.unstubAllEnvs());
   const line = new Command().exitOverride();

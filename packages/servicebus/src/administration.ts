@@ -73,7 +73,7 @@ export interface AdministeredEntity {
   readonly updatedAt: number;
 }
 
-/** What an entity holds. */
+/** An entity's message counts, size and last use. */
 export interface RuntimeCounts extends MessageCounts {
   /** Messages on their way to another entity: there are none, since they are forwarded when they are sent. */
   readonly transfer: number;
@@ -82,7 +82,7 @@ export interface RuntimeCounts extends MessageCounts {
   readonly size: number;
   /** When it was used last, since the gateways have started; milliseconds since the epoch, 0 for never. */
   readonly accessedAt: number;
-  /** A topic's. */
+  /** The number of a topic's subscriptions. */
   readonly subscriptions: number;
   /** The rules of all subscriptions of a topic. */
   readonly sqlFilters?: number;

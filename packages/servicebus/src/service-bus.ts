@@ -19,6 +19,7 @@
 //   sending.ts        from a client's messages to the copies to store; tier.ts refuses what Azure's Standard tier refuses
 //   queue/            a queue, subscription or dead-letter queue on this gateway
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts, lock-leases.ts)
+//     adoptions.ts      continues the locks of other gateways
 //     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
 //     forwarding.ts     auto-forwarding, and recovery of skipped messages
 //     sessions.ts       sessions (free-sessions.ts finds the next one); leases.ts locks sessions and deferred messages
@@ -33,6 +34,7 @@
 //   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
 //   nats/voided-tokens.ts the lock tokens whose settlement has failed, on `amqp-sb.$voided.<gateway>`
 //   nats/write-kinds.ts the storage that each kind of write may use
+//   nats/writer.ts    admits and stores writes
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
 //                     records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages; `used` the
 //                     last use

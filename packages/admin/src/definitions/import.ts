@@ -10,7 +10,7 @@ import { forEachConcurrently, OBJECT_COST, Slices } from "@amqp/util";
 import { initialMetadata } from "../vhosts/initial-metadata.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
-import type { BindingDefinition, Definitions, ExchangeDefinition, QueueDefinition } from "./format.ts";
+import type { Definitions, QueueDefinition } from "./format.ts";
 import { isOutlet, planOutlets } from "./outlets.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
 import { type Applied, Policies } from "./policies.ts";
@@ -91,11 +91,9 @@ export async function planImport(
         : { ...initialMetadata(vhost, settings?.metadata, root.settings?.metadata), ...own };
     if (settings !== undefined) append(steps.settings, planSettings(definitions, vhost, management, settings, merge));
     const metadata = typeof merge === "string" || !isLive ? {} : merge;
-    const planned = await new VirtualHostPlan(management, policies, where).make(
-      here(exchanges),
-      here(queues).map((queue) => (isLive ? withDefaultType(queue, metadata.defaultQueueType) : queue)),
-      here(bindings),
-    );
+    const typed = here(queues).map((queue) => (isLive ? withDefaultType(queue, metadata.defaultQueueType) : queue));
+    const topology = { exchanges: here(exchanges), queues: typed, bindings: here(bindings) };
+    const planned = await planTopology(topology, management, policies, where);
     const { maxQueues = -1 } = { ...settings?.metadata, ...metadata };
     problems.push(...exceededLimits(planned, management, limits, maxQueues).map((text) => `vhost ${vhost}: ${text}`));
     append(steps.exchanges, planned.exchanges);
@@ -151,7 +149,7 @@ function vhostProblemsWithoutProfile(definitions: Definitions): readonly string[
   });
 }
 
-/** In the order in which they run. */
+/** Returns the plan's phases in the order in which they run. */
 export function phasesOf(plan: Plan): readonly (readonly Step[])[] {
   return [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users, plan.parameters];
 }
@@ -192,100 +190,86 @@ export async function runImport(
   return refused;
 }
 
-class VirtualHostPlan {
-  readonly #management: Management;
-  readonly #policies: Policies;
-  readonly #where: string;
-
-  constructor(management: Management, policies: Policies, where: string) {
-    this.#management = management;
-    this.#policies = policies;
-    this.#where = where;
-  }
-
-  async make(
-    exchanges: readonly ExchangeDefinition[],
-    queues: readonly QueueDefinition[],
-    bindings: readonly BindingDefinition[],
-  ): Promise<Pick<Plan, "exchanges" | "queues" | "bindings">> {
-    const management = this.#management;
-    const previewer = await management.preview();
-    const routedAs = (type: string, args: JsonObject): string =>
-      type === "x-delayed-message" ? String(args["x-delayed-type"]) : type;
-    const types = new Map(
-      management.exchanges().map(({ name, kind, arguments: args }) => [name, routedAs(kind, args)]),
-    );
-    for (const { name, type, arguments: args } of exchanges) types.set(name, routedAs(type, args));
-    const names = new Set(
-      [...(await management.queues({ allowUncounted: true })).items, ...queues].map(({ name }) => name),
-    );
-    const slices = new Slices();
-    const plan = <T>(items: readonly T[], step: (item: T) => Step): Promise<Step[]> =>
-      slices.map(items, step, OBJECT_COST);
-    return {
-      exchanges: await plan(exchanges, ({ vhost, name, type, ...definition }) => {
-        const applied = this.#policies.ofExchange(vhost, name, definition.arguments);
-        const declaration = {
-          type,
-          durable: definition.durable,
-          autoDelete: definition.auto_delete,
-          internal: definition.internal,
-          arguments: definition.arguments,
-          policy: applied.arguments,
-        };
-        return {
-          name: `exchange ${name}${this.#where}`,
-          details: `, ${type}${formatArguments(definition.arguments, applied)}`,
-          state: toState(previewer.exchange(name, declaration), applied),
-          run: () => management.declareExchange(name, declaration),
-        };
-      }),
-      queues: await plan(queues, ({ vhost, name, ...definition }) => {
-        const applied = this.#policies.ofQueue(vhost, name, definition.arguments);
-        const declaration = {
-          durable: definition.durable,
-          autoDelete: definition.auto_delete,
-          arguments: definition.arguments,
-          policy: applied.arguments,
-        };
-        return {
-          name: `queue ${name}${this.#where}`,
-          details: formatArguments(definition.arguments, applied),
-          state: toState(previewer.queue(name, declaration), applied),
-          durableType: definition.durable ? String(definition.arguments["x-queue-type"] ?? "classic") : undefined,
-          run: async () => {
-            const made = await management.declareQueue(name, declaration);
-            return isRefusal(made) ? made : undefined;
-          },
-        };
-      }),
-      bindings: await plan(bindings, (definition) => {
-        const { source, destination, routing_key: key, arguments: args } = definition;
-        const name = `binding ${source} → ${destination}${key === "" ? "" : `, key ${key}`}${this.#where}`;
-        const binding = { exchange: source, queue: destination, key, arguments: args };
-        const type = types.get(source);
-        const { destination_type: to } = definition;
-        const between = { source, destination, key, arguments: args };
-        const state = (): Step["state"] => {
-          if (to !== "queue" && to !== "exchange")
-            return { refused: `destination_type is ${to}: use queue or exchange` };
-          if (to === "exchange" && management.settings === undefined)
-            return {
-              refused:
-                "exchange-to-exchange bindings are not implemented; bind the queue to each exchange, or set AMQP_PROFILE=rabbitmq",
-            };
-          if (source === "")
-            return { refused: "the default exchange reaches a queue only by its name: remove the binding" };
-          if (type === undefined) return { refused: `there is no exchange ${source}, here or in the file` };
-          if (!(to === "queue" ? names : types).has(destination))
-            return { refused: `there is no ${to} ${destination}, here or in the file` };
-          return toState(to === "queue" ? previewer.binding(binding, type) : previewer.exchangeBinding(between, type));
-        };
-        const run: Step["run"] = () => (to === "queue" ? management.bind(binding) : management.bindExchange(between));
-        return { name, details: formatArguments(args), state: state(), run };
-      }),
-    };
-  }
+/** Plans the exchanges, queues and bindings of one virtual host. `where` ends the name of each step. */
+async function planTopology(
+  { exchanges, queues, bindings }: Pick<Definitions, "exchanges" | "queues" | "bindings">,
+  management: Management,
+  policies: Policies,
+  where: string,
+): Promise<Pick<Plan, "exchanges" | "queues" | "bindings">> {
+  const previewer = await management.preview();
+  const routedAs = (type: string, args: JsonObject): string =>
+    type === "x-delayed-message" ? String(args["x-delayed-type"]) : type;
+  const types = new Map(management.exchanges().map(({ name, kind, arguments: args }) => [name, routedAs(kind, args)]));
+  for (const { name, type, arguments: args } of exchanges) types.set(name, routedAs(type, args));
+  const names = new Set(
+    [...(await management.queues({ allowUncounted: true })).items, ...queues].map(({ name }) => name),
+  );
+  const slices = new Slices();
+  const plan = <T>(items: readonly T[], step: (item: T) => Step): Promise<Step[]> =>
+    slices.map(items, step, OBJECT_COST);
+  return {
+    exchanges: await plan(exchanges, ({ vhost, name, type, ...definition }) => {
+      const applied = policies.ofExchange(vhost, name, definition.arguments);
+      const declaration = {
+        type,
+        durable: definition.durable,
+        autoDelete: definition.auto_delete,
+        internal: definition.internal,
+        arguments: definition.arguments,
+        policy: applied.arguments,
+      };
+      return {
+        name: `exchange ${name}${where}`,
+        details: `, ${type}${formatArguments(definition.arguments, applied)}`,
+        state: toState(previewer.exchange(name, declaration), applied),
+        run: () => management.declareExchange(name, declaration),
+      };
+    }),
+    queues: await plan(queues, ({ vhost, name, ...definition }) => {
+      const applied = policies.ofQueue(vhost, name, definition.arguments);
+      const declaration = {
+        durable: definition.durable,
+        autoDelete: definition.auto_delete,
+        arguments: definition.arguments,
+        policy: applied.arguments,
+      };
+      return {
+        name: `queue ${name}${where}`,
+        details: formatArguments(definition.arguments, applied),
+        state: toState(previewer.queue(name, declaration), applied),
+        durableType: definition.durable ? String(definition.arguments["x-queue-type"] ?? "classic") : undefined,
+        run: async () => {
+          const made = await management.declareQueue(name, declaration);
+          return isRefusal(made) ? made : undefined;
+        },
+      };
+    }),
+    bindings: await plan(bindings, (definition) => {
+      const { source, destination, routing_key: key, arguments: args } = definition;
+      const name = `binding ${source} → ${destination}${key === "" ? "" : `, key ${key}`}${where}`;
+      const binding = { exchange: source, queue: destination, key, arguments: args };
+      const type = types.get(source);
+      const { destination_type: to } = definition;
+      const between = { source, destination, key, arguments: args };
+      const state = (): Step["state"] => {
+        if (to !== "queue" && to !== "exchange") return { refused: `destination_type is ${to}: use queue or exchange` };
+        if (to === "exchange" && management.settings === undefined)
+          return {
+            refused:
+              "exchange-to-exchange bindings are not implemented; bind the queue to each exchange, or set AMQP_PROFILE=rabbitmq",
+          };
+        if (source === "")
+          return { refused: "the default exchange reaches a queue only by its name: remove the binding" };
+        if (type === undefined) return { refused: `there is no exchange ${source}, here or in the file` };
+        if (!(to === "queue" ? names : types).has(destination))
+          return { refused: `there is no ${to} ${destination}, here or in the file` };
+        return toState(to === "queue" ? previewer.binding(binding, type) : previewer.exchangeBinding(between, type));
+      };
+      const run: Step["run"] = () => (to === "queue" ? management.bind(binding) : management.bindExchange(between));
+      return { name, details: formatArguments(args), state: state(), run };
+    }),
+  };
 }
 
 /** A refused argument that the declaration lacks came from the policy. */

@@ -24,9 +24,9 @@ export interface HttpClient {
   /** Aborted when the client has left or the gateway stops: a request must not wait any longer. */
   readonly ending: AbortSignal;
   /** Aborts when the gateway begins to stop. */
-  readonly stopping?: AbortSignal;
+  readonly stopping: AbortSignal;
   /** Makes a stop keep the connection open while the client works on a message. */
-  readonly addJob?: (isRunning: () => boolean) => void;
+  readonly addJob: (isRunning: () => boolean) => void;
   /**
    * Logs the client in if `check` accepts its credentials, or returns the reason for the refusal. After failed logins
    * from its address the client is delayed, as over AMQP.

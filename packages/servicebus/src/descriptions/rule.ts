@@ -121,21 +121,24 @@ function checkValues(rule: RuleDescription): void {
   }
 }
 
-/** The system property that each field of a correlation filter compares. */
-const CORRELATION_FIELDS = {
-  correlationId: "CorrelationId",
-  messageId: "MessageId",
-  to: "To",
-  replyTo: "ReplyTo",
-  label: "Label",
-  sessionId: "SessionId",
-  replyToSessionId: "ReplyToSessionId",
-  contentType: "ContentType",
-} as const;
+/** The fields of a correlation filter in Azure's order, each with the name of the system property that it compares. */
+export const CORRELATION_FIELDS: readonly (readonly [
+  name: string,
+  part: Exclude<keyof CorrelationFilter, "properties">,
+])[] = [
+  ["CorrelationId", "correlationId"],
+  ["MessageId", "messageId"],
+  ["To", "to"],
+  ["ReplyTo", "replyTo"],
+  ["Label", "label"],
+  ["SessionId", "sessionId"],
+  ["ReplyToSessionId", "replyToSessionId"],
+  ["ContentType", "contentType"],
+];
 
 function conditionsOf(filter: CorrelationFilter): readonly Condition[] {
-  const system = Object.entries(CORRELATION_FIELDS).flatMap(([part, name]): Condition[] => {
-    const value = filter[part as keyof typeof CORRELATION_FIELDS];
+  const system = CORRELATION_FIELDS.flatMap(([name, part]): Condition[] => {
+    const value = filter[part];
     return value === undefined ? [] : [{ scope: "sys", name, value }];
   });
   const user = Object.entries(filter.properties ?? {}).map(([name, value]): Condition => {

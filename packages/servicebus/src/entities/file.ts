@@ -14,7 +14,13 @@ import {
 } from "../descriptions/description.ts";
 import { DescriptionError } from "../descriptions/description-error.ts";
 import { checkForwarding, type Described } from "../descriptions/forwarding.ts";
-import { type CorrelationFilter, compileRule, DEFAULT_RULE, type RuleDescription } from "../descriptions/rule.ts";
+import {
+  CORRELATION_FIELDS,
+  type CorrelationFilter,
+  compileRule,
+  DEFAULT_RULE,
+  type RuleDescription,
+} from "../descriptions/rule.ts";
 import { checkValue, type Parameters, type PropertyValue } from "../descriptions/rule-values.ts";
 
 /** What the file says: topics come before their subscriptions. */
@@ -209,28 +215,15 @@ function toSql(value: unknown, place: string, source: Source): readonly [text: s
   return given === undefined ? [text] : [text, toValues(given, "Parameters", place, source)];
 }
 
-/** The fields of a correlation filter, by their names in the file. */
-const CORRELATION_FIELDS = {
-  ContentType: "contentType",
-  CorrelationId: "correlationId",
-  Label: "label",
-  MessageId: "messageId",
-  ReplyTo: "replyTo",
-  ReplyToSessionId: "replyToSessionId",
-  SessionId: "sessionId",
-  To: "to",
-} as const satisfies Record<string, keyof CorrelationFilter>;
+/** Warnings list the known keys of a correlation filter in this order. */
+const SORTED_FIELDS = CORRELATION_FIELDS.toSorted(([one], [other]) => (one < other ? -1 : 1));
 
 function toCorrelation(value: unknown, rule: string, source: Source): CorrelationFilter {
   const place = `${rule}: CorrelationFilter`;
-  const given = fieldsOf(
-    value,
-    place,
-    [...Object.keys(CORRELATION_FIELDS), "Properties", "RequiresPreprocessing"],
-    source,
-  );
+  const known = [...SORTED_FIELDS.map(([name]) => name), "Properties", "RequiresPreprocessing"];
+  const given = fieldsOf(value, place, known, source);
   const { Properties: properties = {} } = given;
-  const parts = Object.entries(CORRELATION_FIELDS).flatMap(([name, part]) => {
+  const parts = SORTED_FIELDS.flatMap(([name, part]) => {
     const text = given[name];
     if (text === undefined) return [];
     if (typeof text !== "string") throw new EntityFileError(`${place}: ${name} must be a string`);
@@ -277,15 +270,8 @@ const QUEUE_PROPERTIES = [
   "UserMetadata",
   "MaxSizeInMegabytes",
 ];
-const TOPIC_PROPERTIES = [
-  "DefaultMessageTimeToLive",
-  "RequiresDuplicateDetection",
-  "DuplicateDetectionHistoryTimeWindow",
-  "AutoDeleteOnIdle",
-  "Status",
-  "UserMetadata",
-  "MaxSizeInMegabytes",
-];
+/** Nobody receives from a topic, and nobody sends to a subscription. */
+const TOPIC_PROPERTIES = QUEUE_PROPERTIES.filter((name) => !/Lock|Delivery|DeadLetter|Session|Forward/.test(name));
 const SUBSCRIPTION_PROPERTIES = QUEUE_PROPERTIES.filter((name) => !/Duplicate|MaxSize/.test(name));
 
 function fieldsOf(value: unknown, place: string, known: readonly string[], source: Source): Fields {

@@ -4,7 +4,7 @@
 import { type Described, type Entries, ErrorCondition, typed, type Value } from "@amqp/codec10";
 import { SelectorError } from "@amqp/selector";
 import { DescriptionError, TooManyEntities } from "../descriptions/description-error.ts";
-import { type CorrelationFilter, DEFAULT_RULE, type RuleDescription } from "../descriptions/rule.ts";
+import { CORRELATION_FIELDS, DEFAULT_RULE, type RuleDescription } from "../descriptions/rule.ts";
 import { type PropertyValue, toListed, toPropertyValue } from "../descriptions/rule-values.ts";
 import { missing } from "../entities/entities.ts";
 import type { Answer } from "./operation.ts";
@@ -20,18 +20,6 @@ const Descriptor = {
 } as const;
 /** The version of the SQL. */
 const SQL_COMPATIBILITY_LEVEL = 20;
-
-/** The fields of a correlation filter, by their names in requests. */
-const CORRELATION_FIELDS = {
-  "correlation-id": "correlationId",
-  "message-id": "messageId",
-  to: "to",
-  "reply-to": "replyTo",
-  label: "label",
-  "session-id": "sessionId",
-  "reply-to-session-id": "replyToSessionId",
-  "content-type": "contentType",
-} as const satisfies Record<string, keyof CorrelationFilter>;
 
 export const addRule: Operation = {
   right: "Listen",
@@ -100,9 +88,12 @@ function filterOf(description: Arguments): RuleDescription["filter"] {
   }
   if (!description.has("correlation-filter")) throw new BadArgument("a rule needs sql-filter or correlation-filter");
   const given = description.arguments("correlation-filter");
-  const parts = Object.entries(CORRELATION_FIELDS).flatMap(([name, part]) => {
+  const parts = CORRELATION_FIELDS.flatMap(([, part]) => {
+    // A request writes `replyTo` as `reply-to`.
+    const name = part.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     const text = given.text(name);
-    if (text === undefined && given.has(name)) throw new BadArgument(`${name} is not a string`); // else it would take all messages
+    // A filter that ignored the field could take all messages.
+    if (text === undefined && given.has(name)) throw new BadArgument(`${name} is not a string`);
     return text === undefined ? [] : [[part, text] as const];
   });
   const properties = given.map("properties").map(([key, value]) => [String(key), toProperty(value)] as const);
@@ -134,7 +125,7 @@ function encodeFilter(filter: RuleDescription["filter"]): Value {
     key,
     toListed(value),
   ]);
-  const parts = Object.values(CORRELATION_FIELDS).map((part): Value => filter[part] ?? null);
+  const parts = CORRELATION_FIELDS.map(([, part]): Value => filter[part] ?? null);
   return described(Descriptor.correlationFilter, [...parts, typed("map", properties)]);
 }
 

@@ -218,7 +218,7 @@ function ready(reports: readonly Report[], isReady: boolean, prefix: string): re
   ];
 }
 
-/** Those of one process. */
+/** Returns the metrics of one process. */
 function toMetrics(
   { statistics, streams, virtualHosts, entities, freeBytes, reserveBytes = 0, troubles }: Report,
   prefix: string,
@@ -392,7 +392,7 @@ function ofStreams(streams: readonly StreamStatus[], prefix: string): readonly M
   ].filter(({ values }) => values.length > 0);
 }
 
-/** Of all queues together, or with the labels of each. */
+/** Reports all queues together, or each queue with its labels. */
 function ofVirtualHosts(virtualHosts: Report["virtualHosts"], prefix: string): readonly Metric[] {
   // This gateway leads none, or JetStream did not answer: 0 would be a false count.
   if (virtualHosts.length === 0) return [];

@@ -34,7 +34,7 @@ export interface Metric {
 export interface MetricValue {
   readonly value: number;
   readonly labels: Readonly<Record<string, string | number>>;
-  /** Of a histogram: with its suffix. */
+  /** A value of a histogram has the metric's name with a suffix, such as `_sum`. */
   readonly metricName?: string;
 }
 
@@ -185,22 +185,16 @@ function toCounts(
     ...(Number.isNaN(ready) ? { uncounted: 1, ready: 0 } : { uncounted: 0, ready }),
   }));
   if (detail === "queues") return { vhost, exchanges, queues: each };
+  const sum = (field: Exclude<keyof QueueCounts, "name">): number =>
+    each.reduce((total, queue) => total + (queue[field] ?? 0), 0);
   const all = {
     count: queues.length,
-    uncounted: 0,
-    ready: 0,
-    unacked: 0,
-    consumers: 0,
-    readyBytes: 0,
-    unackedBytes: 0,
+    uncounted: sum("uncounted"),
+    ready: sum("ready"),
+    unacked: sum("unacked"),
+    consumers: sum("consumers"),
+    readyBytes: sum("readyBytes"),
+    unackedBytes: sum("unackedBytes"),
   };
-  for (const { uncounted, ready, unacked, consumers, readyBytes = 0, unackedBytes = 0 } of each) {
-    all.uncounted += uncounted;
-    all.ready += ready;
-    all.unacked += unacked;
-    all.consumers += consumers;
-    all.readyBytes += readyBytes;
-    all.unackedBytes += unackedBytes;
-  }
   return { vhost, exchanges, queues: [all] };
 }

@@ -1,5 +1,6 @@
 /** Service Bus messages, entities and sessions in the JSON of the management API and the command line. */
 import type { ExploredEntity, ExploredSession, RestMessage, RestValue } from "@amqp/servicebus";
+import { isObject } from "../../input/named-file.ts";
 import type { Entity, Session } from "../management/responses.ts";
 
 /** Each property with its name in Azure's `BrokerProperties`. */
@@ -21,8 +22,7 @@ const BROKER_PROPERTIES: ReadonlyMap<string, string> = new Map([
 export function toRestMessage(properties: Readonly<Record<string, unknown>>, body: Uint8Array): RestMessage {
   // The broker sets the delivery count, so that of a browsed message is not sent again.
   const { headers = {}, delivery_count: _, ...system } = properties;
-  if (typeof headers !== "object" || headers === null || Array.isArray(headers))
-    throw new RangeError("headers must be a JSON object");
+  if (!isObject(headers)) throw new RangeError("headers must be a JSON object");
   const named = Object.entries(system).map(([name, value]) => {
     if (BROKER_PROPERTIES.has(name)) return [BROKER_PROPERTIES.get(name), value];
     throw new RangeError(`unknown property '${name}': use headers, ${[...BROKER_PROPERTIES.keys()].join(", ")}`);

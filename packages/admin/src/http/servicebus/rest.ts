@@ -94,8 +94,8 @@ async function run(
     response.writeHead(200).end();
   } else {
     request.resume();
-    if (client.stopping?.aborted === true) throw new RestError(503, "The gateway is stopping: try again.");
-    const left = AbortSignal.any([client.ending, client.stopping ?? client.ending]);
+    if (client.stopping.aborted) throw new RestError(503, "The gateway is stopping: try again.");
+    const left = AbortSignal.any([client.ending, client.stopping]);
     const message = await entity.receive(kind, toWaitMs(route.timeout), left, client.addJob);
     if (message === undefined) {
       response.writeHead(204).end();

@@ -3,21 +3,10 @@
  * languages read them by it.
  */
 import type { CorrelationFilter, Parameters, PropertyValue, RuleDescription } from "@amqp/broker";
+import { CORRELATION_FIELDS } from "@amqp/servicebus";
 import type { Element } from "@xmldom/xmldom";
 import { CONNECT, timeOf } from "./entity-xml.ts";
 import { childOf, childrenOf, type Node, node, textOf, typeOf } from "./xml.ts";
-
-/** The parts of a correlation filter, in Azure's order. */
-const PARTS = [
-  ["CorrelationId", "correlationId"],
-  ["MessageId", "messageId"],
-  ["To", "to"],
-  ["ReplyTo", "replyTo"],
-  ["Label", "label"],
-  ["SessionId", "sessionId"],
-  ["ReplyToSessionId", "replyToSessionId"],
-  ["ContentType", "contentType"],
-] as const satisfies readonly (readonly [string, keyof CorrelationFilter])[];
 
 /** Filters that take everything or nothing have types of their own. */
 const CONSTANT_FILTERS = { TrueFilter: "1=1", FalseFilter: "1=0" } as const;
@@ -45,7 +34,7 @@ function readFilter(element: Element): Pick<RuleDescription, "filter" | "filterP
   const type = typeOf(element);
   if (type === "TrueFilter" || type === "FalseFilter") return { filter: CONSTANT_FILTERS[type] };
   if (type === "CorrelationFilter") {
-    const parts = PARTS.flatMap(([name, part]) => {
+    const parts = CORRELATION_FIELDS.flatMap(([name, part]) => {
       const text = textOf(childOf(element, name));
       return text === undefined ? [] : [[part, text] as const];
     });
@@ -69,14 +58,8 @@ function readPairs(element: Element | undefined): Parameters | undefined {
   return pairs.length === 0 ? undefined : Object.fromEntries(pairs);
 }
 
-export function ruleNode({
-  name,
-  filter,
-  filterParameters,
-  action,
-  actionParameters,
-  createdAt,
-}: RuleDescription): Node {
+export function ruleNode(rule: RuleDescription): Node {
+  const { name, filter, filterParameters, action, actionParameters, createdAt } = rule;
   const hasAction = action !== undefined && action.trim() !== "";
   return node(
     "RuleDescription",
@@ -93,12 +76,7 @@ export function ruleNode({
 }
 
 function sqlFilterNode(text: string, parameters: Parameters | undefined): Node {
-  const type =
-    text === CONSTANT_FILTERS.TrueFilter
-      ? "TrueFilter"
-      : text === CONSTANT_FILTERS.FalseFilter
-        ? "FalseFilter"
-        : "SqlFilter";
+  const [type = "SqlFilter"] = Object.entries(CONSTANT_FILTERS).find(([, constant]) => constant === text) ?? [];
   return node("Filter", sqlNodes(text, parameters), { "i:type": type });
 }
 
@@ -108,7 +86,7 @@ function sqlNodes(text: string, parameters: Parameters | undefined): readonly No
 }
 
 function correlationNode(filter: CorrelationFilter): Node {
-  const parts = PARTS.flatMap(([name, part]) => {
+  const parts = CORRELATION_FIELDS.flatMap(([name, part]) => {
     const text = filter[part];
     return text === undefined ? [] : [node(name, text)];
   });

@@ -1,6 +1,6 @@
 /** The routes of the management API for Service Bus. An entity's path is one percent-encoded part of the URL. */
 
-import { type ServiceBusAdministration, splitSubscription } from "@amqp/servicebus";
+import { CORRELATION_FIELDS, type ServiceBusAdministration, splitSubscription } from "@amqp/servicebus";
 import * as v from "valibot";
 import { oneOf, only, parse, table, text } from "../../../input/fields.ts";
 import { Content, decodePayload, optionalTable } from "../../../input/objects.ts";
@@ -38,16 +38,7 @@ const ENTITY_PROPERTIES = [
   ...["ForwardTo", "ForwardDeadLetteredMessagesTo", "MaxSizeInMegabytes", "MaxMessageSizeInKilobytes"],
 ];
 
-const CORRELATED = [
-  "correlationId",
-  "messageId",
-  "to",
-  "replyTo",
-  "label",
-  "sessionId",
-  "replyToSessionId",
-  "contentType",
-] as const;
+const CORRELATED = CORRELATION_FIELDS.map(([, part]) => part);
 const PropertyValue = v.union([text, v.number(), v.boolean(), only({ type: text, value: text })]);
 const CorrelationFilter = v.pipe(
   only({
