@@ -95,7 +95,10 @@ function toEmulatorConfig(entities: TestEntities): object {
   return { UserConfig: { Namespaces: [{ Name: "sbemulatorns", ...entities }] } };
 }
 
-/** Replaces the advice to set a variable, which a test broker ignores. */
+/**
+ * Replaces the advice to set a variable, which a test broker ignores. This is done when a text is shown, because the
+ * table of refusals and the translator's faults are released with the variable's name in them.
+ */
 export function adviseInstead(advice: string, setting: string): (text: string) => string {
   return (text) =>
     text
