@@ -1,4 +1,5 @@
 /** Calls in the form of release 9eef273 compile and have their effect. */
+import { createConnection } from "node:net";
 import {
   type BrokerHandle,
   type BusLogin,
@@ -8,6 +9,8 @@ import {
   openBroker,
   type PlaceOptions,
   REFUSALS,
+  type Services,
+  type SharedProtocol,
 } from "@amqp/broker";
 import { type BusConfig, boot, createLog, type LegacyConfig } from "@amqp/gateway";
 import { Fence, openBucket, type Permit, Topology } from "@amqp/topology";
@@ -82,6 +85,40 @@ describe("broker", () => {
     await expectRoundTrip(`amqp://127.0.0.1:${(await broker.listen(LISTEN)).port}`);
     const counters: Counters = broker.counters();
     expect(counters).toMatchObject({ accepted: 1, opened: 1, failedLogins: 0, displaced: 0 });
+  });
+
+  it("serves AMQP to a program's protocol, whose own services have only the members that 4cce3924 required", async () => {
+    const broker = await openBroker({ ...(await pair((await startNats()).url)), log });
+    onTestFinished(() => broker.close());
+    // Its clients send an exclamation mark, which stands for the header of AMQP 0-9-1.
+    const abbreviated: SharedProtocol = {
+      recognizes: (octets) => octets[0] === "!".charCodeAt(0),
+      accept: (transport, given: Services) => {
+        const { id, limits, authenticator, version, product, clusterName } = given;
+        const connection = broker.amqp.accept(transport, {
+          ...{ id, limits, log, authenticator, version, product, clusterName },
+          opened: (user) => given.opened(user),
+          ending: (released) => given.ending(released),
+          closed: () => given.closed(),
+          countTraffic: (protocol) => given.countTraffic(protocol),
+          loginDelay: (...question) => given.loginDelay(...question),
+          loginFailed: (...login) => given.loginFailed(...login),
+          refused: (name, text) => given.refused(name, text),
+        });
+        return {
+          receive: () => connection.receive(Buffer.from("AMQP\0\0\x09\x01", "latin1")),
+          drained: () => connection.drained(),
+          closed: (error) => connection.closed(error),
+          fail: (refusal) => connection.fail(refusal),
+          drop: (reason) => connection.drop(reason),
+        };
+      },
+    };
+    const { port } = await broker.listen({ ...LISTEN, protocols: [abbreviated] });
+    const socket = createConnection(port, LISTEN.host);
+    onTestFinished(() => void socket.destroy());
+    socket.write("!");
+    expect(String((await socket.take(1).toArray())[0])).toContain("capabilities");
   });
 
   it("disconnects clients when NATS is unreachable for busTimeout", async () => {

@@ -190,8 +190,6 @@ export {
   /** @deprecated Internal to the gateway. */
   type Previewer,
   /** @deprecated Internal to the gateway. */
-  type Protocol,
-  /** @deprecated Internal to the gateway. */
   type ProtocolConnection,
   /** @deprecated Internal to the gateway. */
   parseNetwork,

@@ -1,5 +1,5 @@
 /**
- * The released forms of five ports. Members that were optional in a release stay so here, so that users' mocks
+ * The released forms of the ports. Members that were optional in a release stay so here, so that users' mocks
  * compile.
  */
 import type {
@@ -11,7 +11,12 @@ import type {
   DescribedConnection,
   Traffic,
 } from "@amqp/core/ports";
-import type { Services as CompleteServices } from "@amqp/protocols";
+import type {
+  Protocol as CompleteProtocol,
+  Services as CompleteServices,
+  ProtocolConnection,
+  Transport,
+} from "@amqp/protocols";
 
 export type {
   /** @deprecated Internal to the gateway. */
@@ -20,6 +25,8 @@ export type {
   CompleteClient,
   /** @deprecated Internal to the gateway. */
   CompleteInspector,
+  /** @deprecated Internal to the gateway. */
+  CompleteProtocol,
   /** @deprecated Internal to the gateway. */
   CompleteServices,
   /** @deprecated Internal to the gateway. */
@@ -80,6 +87,14 @@ export interface Inspector
  * @deprecated Internal to the gateway.
  */
 export interface Services extends WithOptional<CompleteServices, "charge" | "tokenRefused" | "userRefused"> {}
+
+/**
+ * A wire protocol, which serves the connections that it is given.
+ * @deprecated Internal to the gateway.
+ */
+export interface Protocol extends CompleteProtocol {
+  accept(transport: Transport, services: Services): ProtocolConnection;
+}
 
 /**
  * The operations on a virtual host, independent of the client's protocol.

@@ -8,6 +8,7 @@
 import { REFUSALS as ACTIVE_REFUSALS, type RefusalName } from "@amqp/core/ports";
 import type { NatsLogin, NatsPair } from "@amqp/protocols";
 import { type ConnectionStatistics, DEFAULT_LIMITS as CURRENT_LIMITS, type Limits } from "@amqp/protocols";
+import type { CompleteProtocol, CompleteServices, Protocol } from "./deprecated-ports.ts";
 
 /**
  * A client's login to NATS.
@@ -92,4 +93,21 @@ export function upgradeOptions<Options extends { readonly busTimeout?: number }>
 export function upgradeAccount(account: (() => Promise<NatsPair>) | Omit<NatsPair, "close">): () => Promise<NatsPair> {
   if (typeof account === "function") return account;
   return async () => ({ publishing: account.publishing, delivering: account.delivering, close: async () => undefined });
+}
+
+const ABSENT_SERVICES = { charge: () => true, tokenRefused: () => undefined, userRefused: () => undefined };
+
+/** Lets a protocol accept services that a program has made itself, without the members that no release required. */
+export function withReleasedServices(protocol: CompleteProtocol): Protocol {
+  return {
+    accept: (transport, services) => {
+      const completed = new Proxy(services, {
+        get: (given, name) => {
+          const member: unknown = Reflect.get(given, name) ?? Reflect.get(ABSENT_SERVICES, name);
+          return typeof member === "function" ? member.bind(given) : member;
+        },
+      });
+      return protocol.accept(transport, completed as CompleteServices);
+    },
+  };
 }
