@@ -109,7 +109,8 @@ describe.each(sample([1, 3], 1))("on %i NATS servers", (servers) => {
 
   it("a stream feeds an exchange with its new messages, also after another gateway has started", async () => {
     await site.nats.manager.streams.add({ name: "ORDERS", subjects: ["orders.>"] });
-    await site.nats.stream.publish("orders.eu.sent", "old");
+    // A cluster confirms a new stream before every server knows its subjects. Until then, a publish has no responders.
+    await expect.poll(() => site.nats.stream.publish("orders.eu.sent", "old")).toMatchObject({ seq: 1 });
     await runProgram("subject_transforms");
     await openSite("rabbitmq", { ...env, NATS_URL: env.NATS_URL ?? natsUrl() });
     const texts = numbered("new", 50);
