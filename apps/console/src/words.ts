@@ -34,7 +34,7 @@ export function clock(seconds: number): string {
   return CLOCK.format(1000 * seconds);
 }
 
-/** `x-message-ttl=60000 x-queue-type=quorum` */
+/** Formats the values like `x-message-ttl=60000 x-queue-type=quorum`. */
 export function named(values: Readonly<Record<string, unknown>>): string {
   return Object.entries(values)
     .map(([name, value]) => `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`)

@@ -55,7 +55,7 @@ export interface TestEntities {
 /** A Service Bus queue, topic, subscription or rule. */
 export interface TestEntity {
   readonly Name: string;
-  /** By the emulator's names, such as `{ LockDuration: "PT1M", RequiresSession: true }`. */
+  /** The properties under the emulator's names, such as `{ LockDuration: "PT1M", RequiresSession: true }`. */
   readonly Properties?: Readonly<Record<string, unknown>>;
 }
 

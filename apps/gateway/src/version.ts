@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 /** Where package.json stands: one folder up from src, and from dist, where all code is in files beside each other. */
 export const PACKAGE: URL = new URL("../", import.meta.url);
 
-/** `1.2.3` */
+/** Returns the package's version, such as `1.2.3`. */
 export function readVersion(): string {
   const manifest: unknown = JSON.parse(readFileSync(new URL("package.json", PACKAGE), "utf8"));
   const known = typeof manifest === "object" && manifest !== null && "version" in manifest;

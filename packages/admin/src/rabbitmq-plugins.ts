@@ -1,6 +1,6 @@
 /**
- * What the gateway has of RabbitMQ's plugins and SASL mechanisms. The settings, `rabbitmq-plugins`, `migrate` and the
- * manual read this.
+ * Describes the gateway's support for RabbitMQ's plugins and SASL mechanisms. The settings, `rabbitmq-plugins`,
+ * `migrate` and the manual read these rows.
  */
 
 export interface PluginRow {
@@ -10,7 +10,7 @@ export interface PluginRow {
   readonly names: readonly string[];
   /** The gateway has their function, or does not need it. */
   readonly isBuiltIn: boolean;
-  /** What a user of these plugins must know. */
+  /** The advice for a user of these plugins. */
   readonly advice?: string;
 }
 

@@ -25,7 +25,7 @@ const MAX_TEXT_BYTES = 255;
  */
 export class CodecError extends Error {
   override readonly name: string = "CodecError";
-  /** What connection.close should carry: 501, 502, 503 or 505. */
+  /** The reply code that connection.close should carry: 501, 502, 503 or 505. */
   readonly replyCode: CodecErrorCode;
   /** The class of the method that was being decoded, 0 where none was known. */
   readonly classId: number;

@@ -97,7 +97,7 @@ function formatProperties(properties: Properties): string {
   return line;
 }
 
-/** As {@link formatValue}, but hides each value whose name suggests a secret. */
+/** Like {@link formatValue}, but hides each value whose name suggests a secret. */
 function formatRedacted(field: FieldValue): string {
   if (field.type === "array") return `[${field.value.map(formatRedacted).join(", ")}]`;
   if (field.type !== "table") return formatValue(field);

@@ -95,7 +95,7 @@ export class Slab {
   }
 }
 
-/** 32 bits. */
+/** Writes a 32-bit integer. */
 export function putLong(slab: Buffer, at: number, value: number): void {
   slab[at] = value >>> 24;
   slab[at + 1] = value >>> 16;

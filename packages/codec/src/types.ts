@@ -19,7 +19,7 @@ export interface DecodedTypes extends Record<WireType, unknown> {
   readonly timestamp: bigint;
 }
 
-/** What may be given to the encoder for each wire type. */
+/** The values that the encoder accepts for each wire type. */
 export interface EncodableTypes extends Record<WireType, unknown> {
   readonly bit: boolean;
   readonly octet: number;

@@ -103,7 +103,7 @@ export class Writer {
     this.#content(channel, properties, body, frameMax);
   }
 
-  /** `basic.ack`. */
+  /** Writes a `basic.ack` frame. */
   ack(channel: number, deliveryTag: number, multiple: boolean): void {
     this.#settle(channel, ACK, deliveryTag, multiple ? 1 : 0);
   }
@@ -113,7 +113,7 @@ export class Writer {
     this.#settle(channel, NACK, deliveryTag, (multiple ? 1 : 0) | (requeue ? 2 : 0));
   }
 
-  /** A heartbeat frame. */
+  /** Writes a heartbeat frame. */
   heartbeat(): void {
     const slab = this.#slab.reserve(FRAME_OVERHEAD);
     this.#slab.end = endFrame(slab, this.#slab.end, putHeader(slab, this.#slab.end, FrameType.HEARTBEAT, 0));

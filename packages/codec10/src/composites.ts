@@ -14,7 +14,7 @@ export type MessageId =
   | { readonly type: "int"; readonly value: number }
   | { readonly type: "uuid"; readonly value: string };
 
-/** What a field of each type holds, as it is read. */
+/** The decoded value of a field of each type. */
 export interface FieldContent {
   boolean: boolean;
   ubyte: number;
@@ -115,7 +115,7 @@ export type Header = Composite<"header">;
 /** The properties of a message (3.2.4). */
 export type Properties = Composite<"properties">;
 
-/** What a disposition or transfer tells of a delivery (AMQP 3.4, 4.5). */
+/** The state of a delivery, as a disposition or transfer reports it (AMQP 3.4, 4.5). */
 export type DeliveryState = Composite<Member<"delivery-state">>;
 /** A delivery state that is final. */
 export type Outcome = Composite<Member<"outcome">>;

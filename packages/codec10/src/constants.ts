@@ -21,7 +21,7 @@ export const Role = { SENDER: false, RECEIVER: true } as const;
 export const SenderSettleMode = { UNSETTLED: 0, SETTLED: 1, MIXED: 2 } as const;
 /** When a receiver settles (2.8.3). */
 export const ReceiverSettleMode = { FIRST: 0, SECOND: 1 } as const;
-/** What survives of a source or target (3.5.5). */
+/** The durability levels of a source or target (3.5.5). */
 export const TerminusDurability = { NONE: 0, CONFIGURATION: 1, UNSETTLED_STATE: 2 } as const;
 /** When a source or target begins to expire (3.5.6). */
 export const TerminusExpiryPolicy = {
@@ -34,7 +34,7 @@ export const TerminusExpiryPolicy = {
 export const StdDistMode = { MOVE: "move", COPY: "copy" } as const;
 /** The outcome of a login (5.3.3.6). */
 export const SaslCode = { OK: 0, AUTH: 1, SYS: 2, SYS_PERM: 3, SYS_TEMP: 4 } as const;
-/** What a coordinator can do (4.5.7). */
+/** The capabilities of a transaction coordinator (4.5.7). */
 export const TxnCapability = {
   LOCAL_TRANSACTIONS: "amqp:local-transactions",
   DISTRIBUTED_TRANSACTIONS: "amqp:distributed-transactions",

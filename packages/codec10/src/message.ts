@@ -58,7 +58,7 @@ const FOOTER_CODE = DESCRIBED.footer.code;
 /** The sections of an encoded message. An error inside a section is thrown only when that section is decoded. */
 export class Message {
   readonly octets: Uint8Array;
-  /** What the body consists of; undefined where the message has none. */
+  /** The kind of the message's body; undefined if the message has none. */
   readonly bodyType: Body["type"] | undefined;
   readonly #limits: DecodeLimits | undefined;
   /** Where each run starts, and the end of the last one. */

@@ -86,7 +86,7 @@ export function typed<T extends PrimitiveName>(type: T, value: Content[T]): Type
   return { type, value } as Typed<T>;
 }
 
-/** A symbol. */
+/** Returns the name as an AMQP symbol. */
 export function symbol(name: string): Typed<"symbol"> {
   return { type: "symbol", value: name };
 }

@@ -22,7 +22,7 @@ export function encodeValue(value: Value): Buffer {
   return written((out) => putValue(out, value));
 }
 
-/** What `write` writes, in one piece. */
+/** Returns the bytes that `write` writes, in one buffer. */
 export function written(write: (out: Octets) => void, capacity?: number): Buffer {
   const out = new Octets(capacity);
   write(out);

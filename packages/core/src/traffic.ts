@@ -29,7 +29,7 @@ export class Traffic {
   deliveredGetAutoAck = 0;
   /** Gets that found nothing. */
   getEmpty = 0;
-  /** Of the messages received, those flagged as redelivered. */
+  /** The number of received messages that were flagged as redelivered. */
   redelivered = 0;
   /** Messages that it has acknowledged, and neither rejected nor requeued. */
   acknowledged = 0;

@@ -25,7 +25,7 @@ export class Assembly {
     } else this.#append(payload);
   }
 
-  /** The whole message. */
+  /** Returns the whole message. */
   take(): Uint8Array {
     this.#seal();
     const [first] = this.#pieces;

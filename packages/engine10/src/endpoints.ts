@@ -25,7 +25,7 @@ export interface SendOptions {
 
 /** A session of the connection. */
 export interface Session {
-  /** For the host's own data about the session. */
+  /** Holds the host's own data about the session. */
   context: unknown;
   /** The channel on which this side sends. */
   readonly channel: number;
@@ -49,9 +49,9 @@ export interface Session {
 /** An end of a link. */
 export type Link = Sender | Receiver;
 
-/** What both ends of a link have in common. */
+/** The members that both ends of a link have in common. */
 export interface LinkBase {
-  /** For the host's own data about the link. */
+  /** Holds the host's own data about the link. */
   context: unknown;
   readonly session: Session;
   readonly name: string;
@@ -88,7 +88,7 @@ export interface LinkBase {
   refuse(error: ErrorInput): void;
   /** Ends the link. Closed: the terminus is given up; otherwise a side may come back to it. */
   detach(error?: ErrorInput, closed?: boolean): void;
-  /** For the registry: the link's name was attached again elsewhere. */
+  /** Called by the registry when the link's name was attached again elsewhere. */
   stolen(): void;
 }
 

@@ -23,7 +23,7 @@ export interface SaslResponseEvent {
   readonly response: Uint8Array;
 }
 
-/** To a client alone: answer with `engine.respond`. */
+/** Only a client gets this event. It answers with `engine.respond`. */
 export interface SaslChallengeEvent {
   readonly type: "sasl-challenge";
   readonly challenge: Uint8Array;

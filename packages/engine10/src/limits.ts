@@ -1,7 +1,7 @@
 // The resource limits of one connection. Each is checked before memory is allocated. These are announced to the peer:
 // max-frame-size, channel-max, handle-max, max-message-size, idle-time-out.
 
-/** What a peer may use. */
+/** The limits on the resources that a peer may use. */
 export interface Limits {
   /** Octets of a frame, ours and the peer's. */
   readonly frameSize: number;

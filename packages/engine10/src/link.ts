@@ -33,7 +33,7 @@ export interface FlowDue {
   writeFlow(): void;
 }
 
-/** What a link needs of its session. */
+/** The parts of a session that its links need. */
 export interface LinkSession extends Session {
   readonly limits: Limits;
   /** Where this side's delivery-counts start. */
@@ -48,7 +48,7 @@ export interface LinkSession extends Session {
   writeDeferred(): void;
   /** Removes an ended link, and returns its unsettled outgoing deliveries, sent or still queued. */
   forget(link: Link): readonly OutgoingDelivery[];
-  /** As {@link forget}, but removes and returns only the queued deliveries. */
+  /** Like {@link forget}, but removes and returns only the queued deliveries. */
   forgetQueued(link: Link): readonly OutgoingDelivery[];
   /** Answers a peer's detach late: its handle is free from now on. */
   answerDetach(detach: Input<"detach">): void;

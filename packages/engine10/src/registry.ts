@@ -4,7 +4,7 @@
 // for all: qpid-proton names links after container and address, so two connections of a program have links of one name.
 import type { Role } from "@amqp/codec10";
 
-/** What the registry needs of a link. */
+/** The parts of a link that the registry needs. */
 export interface NamedLink {
   readonly name: string;
   readonly role: (typeof Role)[keyof typeof Role];
@@ -35,7 +35,7 @@ export class LinkRegistry {
     holder?.stolen();
   }
 
-  /** For the link itself, when it ends. */
+  /** Releases the link's name. The link calls this when it ends. */
   release(link: NamedLink): void {
     const key = keyOf(link);
     if (this.#holders.get(key) === link) this.#holders.delete(key);

@@ -57,7 +57,7 @@ export class SenderEndpoint extends LinkEndpoint implements Sender {
   }
 
   get presettled(): boolean {
-    // Until it is attached: as the peer asks for.
+    // Until the link is attached, the mode is the one that the peer asks for.
     return (this.own.sndSettleMode ?? this.peer?.sndSettleMode) === SenderSettleMode.SETTLED;
   }
 

@@ -40,7 +40,7 @@ import { Settlements } from "./settlements.ts";
 import { type LinkFlow, OUTGOING_WINDOW, Transmission } from "./transmission.ts";
 import { Windows } from "./windows.ts";
 
-/** What a session needs of its connection. */
+/** The parts of a connection that its sessions need. */
 export interface Connection {
   readonly outbox: Outbox;
   readonly limits: Limits;
@@ -50,7 +50,7 @@ export interface Connection {
   assembling: number;
   /** Handles that peers have attached. */
   links: number;
-  /** Unsettled deliveries. */
+  /** The tally of unsettled incoming deliveries. */
   readonly incoming: Tally;
   readonly outgoing: Tally;
   /** Sessions that wait for deliveries to be settled. */
@@ -60,7 +60,7 @@ export interface Connection {
   /** The connection is about to close. */
   isEnding: boolean;
   readonly transactionFailed: (txnId: Uint8Array, reason: string) => void;
-  /** The peer's open. */
+  /** The peer's open frame. */
   peer: Open | undefined;
   /** The peer broke a rule that is no single session's. */
   fail(condition: string, description: string): void;
@@ -83,7 +83,7 @@ export class SessionEndpoint implements LinkSession {
   readonly #incoming: Deliveries<IncomingDelivery>;
   readonly #transmission: Transmission;
   readonly #settlements: Settlements;
-  /** By this side's handles, and by the peer's. */
+  /** The links, by this side's handles, and by the peer's. */
   readonly #links: (AnyLink | undefined)[] = [];
   readonly #peerLinks: (AnyLink | undefined)[] = [];
   readonly #flowsDue: Set<FlowDue> = new Set<FlowDue>();

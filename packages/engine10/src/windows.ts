@@ -2,7 +2,7 @@
 // Numbers alone: transmission.ts puts them into every flow, and asks before it writes a transfer.
 import { advance, remaining } from "./serial.ts";
 
-/** What a begin or a flow tells of its sender's windows. */
+/** The sender's windows, as a begin or a flow frame reports them. */
 export interface PeerWindows {
   readonly nextIncomingId?: number | undefined;
   readonly incomingWindow: number;

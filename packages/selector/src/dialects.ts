@@ -5,7 +5,7 @@
  * filter syntax", "SQL action syntax" and "Messages, payloads, and serialization".
  */
 
-/** What the dialects differ in. */
+/** The rules in which the dialects differ. */
 export interface Dialect {
   /** Words that cannot be names unless delimited; each is also the switch for its part of the grammar. */
   readonly keywords: ReadonlySet<string>;
@@ -36,9 +36,9 @@ export interface Dialect {
   readonly isStrict?: boolean;
   /** Strings have an order; else they compare with = and <> only. */
   readonly orderedStrings: boolean;
-  /** `+` joins strings. */
+  /** Whether `+` joins strings. */
   readonly concatenation: boolean;
-  /** What a comparison of unlike types yields, whichever the operator. */
+  /** The result of comparing unlike types, whichever the operator. */
   readonly unlikeTypes: false | undefined;
 }
 

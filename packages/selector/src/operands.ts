@@ -186,7 +186,7 @@ function parseTimeSpan(text: string): bigint {
   return BigInt(Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1_000)) * TICKS_PER_MS;
 }
 
-/** As .NET's `ToString`, but a time is in ISO 8601. */
+/** Converts like .NET's `ToString`, but a time is in ISO 8601. */
 export function textOf(operand: Operand): string {
   if (typeof operand === "boolean") return operand ? "True" : "False";
   if (operand === null || typeof operand !== "object") return `${operand ?? ""}`;

@@ -63,9 +63,9 @@ export interface Page {
 /** A queue, topic or subscription of Azure Service Bus, as its administration shows it. */
 export interface AdministeredEntity {
   readonly kind: EntityKind;
-  /** As it was written: `orders`, a subscription `orders/Subscriptions/invoices`. */
+  /** The path as it was written: `orders`, or `orders/Subscriptions/invoices` for a subscription. */
   readonly path: string;
-  /** By Azure's names, as they were sent, with the defaults of those that were left out. */
+  /** The properties under Azure's names, as they were sent, with defaults for those that were left out. */
   readonly properties: Properties;
   readonly authorizationRules?: readonly AuthorizationRule[];
   /** Milliseconds since the epoch. */
@@ -118,7 +118,7 @@ export interface ServiceBusAdministration {
     properties: Properties | ((present: Properties) => Properties),
     authorizationRules?: readonly AuthorizationRule[],
   ): Promise<AdministeredEntity>;
-  /** With all its messages; a topic with its subscriptions. */
+  /** Deletes the entity with all its messages. A topic is deleted with its subscriptions. */
   delete(path: string): Promise<void>;
 
   rules(subscription: string, page?: Page): Promise<readonly RuleDescription[]>;
@@ -133,7 +133,9 @@ export interface ServiceBusAdministration {
   readonly explorer: ServiceBusExplorer;
   /** The same for the namespace that the key of a token has. The key of a single entity is found by `path`. */
   of(token: string, remote: string, path?: string): Promise<ServiceBusAdministration>;
-  /** The same for one client: a change that has written nothing when the signal aborts is discarded. */
+  /**
+   * Returns this administration for one client: a change that has written nothing when the signal aborts is discarded.
+   */
   until(signal: AbortSignal): ServiceBusAdministration;
   /** Deletes all messages, with what is remembered of them and of sessions. Clients keep their links. */
   empty(): Promise<void>;

@@ -47,7 +47,7 @@ export class DueMessages implements DeliverySink {
   readonly #backlog: DueBacklog;
   #pull: Pull | undefined;
   #isClosed: boolean = false;
-  /** By subject, in the order of their turns; then by sequence. */
+  /** The waiting messages by subject, in the order of the subjects' turns, and then by sequence. */
   readonly #waiting: Map<string, Map<number, DueMessage>> = new Map();
   #waitingCount = 0;
   #requested = 0;
@@ -87,7 +87,7 @@ export class DueMessages implements DeliverySink {
       for (const { ackSubject } of lane.values()) this.#store.consumers.nak(ackSubject);
   }
 
-  /** DeliverySink. */
+  /** Implements `DeliverySink`: queues a message that is due. */
   message({ sequence, attempts, subject, ackSubject, body }: Delivery): void {
     this.#backlog.delete(sequence);
     this.#enqueue({ sequence, attempts, subject, ackSubject, bytes: body.length, restarts: this.#store.restarts });
@@ -102,7 +102,7 @@ export class DueMessages implements DeliverySink {
     this.#sending ??= Promise.resolve().then(() => this.#sendAll());
   }
 
-  /** DeliverySink. */
+  /** Implements `DeliverySink`: accounts for a pull that has ended. */
   ended(missing: number, why: string): void {
     const pull = this.#pull;
     this.#requested = Math.max(0, this.#requested - missing);

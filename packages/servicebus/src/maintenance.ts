@@ -11,7 +11,7 @@ import type { Queue } from "./queue/queue.ts";
 const RECORDS_INTERVAL_MS = 1_000;
 const SIZES_INTERVAL_MS = 5_000;
 const RECOVERY_INTERVAL_MS = 30_000;
-/** Also the time after which a large write that makes no progress is taken over. */
+/** This interval is also the time after which a large write that makes no progress is taken over. */
 const JOURNAL_INTERVAL_MS = 5_000;
 
 export function startMaintenance(

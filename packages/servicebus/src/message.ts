@@ -28,7 +28,7 @@ export interface Facts extends DeliveryFacts {
   readonly deliveryCount: number;
   /** The message is in a dead-letter queue. */
   readonly isDeadLetter?: boolean;
-  /** For clients that read it there. */
+  /** The lock token, for clients that read it from the message. */
   readonly lockToken?: Uint8Array | undefined;
   /** The queue's own limit. */
   readonly timeToLive: number;
@@ -311,7 +311,7 @@ function encodeSections(sections: Sections): Message {
   return new Message(encodeMessage({ ...sections, body: EMPTY }));
 }
 
-/** As the service writes them. */
+/** Returns a random id in Azure's format: a UUID without hyphens. */
 function newId(): string {
   return randomUUID().replaceAll("-", "");
 }

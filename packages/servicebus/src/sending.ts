@@ -26,7 +26,7 @@ export interface StateWrite extends NewMessage {
   readonly session?: Session;
 }
 
-/** What a transaction stores when it commits. */
+/** A write that a transaction stores when it commits. */
 export type Write = SentMessage | StateWrite;
 
 /**
@@ -63,7 +63,7 @@ export function toCopies({ target, message, scheduled }: SentMessage): readonly 
   return scheduled ?? copiesOf(target, message);
 }
 
-/** As {@link toCopies}, for a message that is sent now. One that no subscription takes counts as discarded. */
+/** Like {@link toCopies}, for a message that is sent now. One that no subscription takes counts as discarded. */
 export function routeSent(
   store: Store,
   sent: SentMessage,

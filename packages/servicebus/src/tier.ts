@@ -1,5 +1,5 @@
-// What Azure's Standard tier refuses in messages and transactions, although the gateway could serve it. See also
-// descriptions/tier.ts.
+// Checks messages and transactions for what Azure's Standard tier refuses, although the gateway could serve it. See
+// also descriptions/tier.ts.
 import { ErrorCondition, encodeValue, type Message, textOf, type Value } from "@amqp/codec10";
 import { topLevelOf } from "./descriptions/addresses.ts";
 import { Topic } from "./entities/topic.ts";

@@ -7,7 +7,7 @@ import type { StreamSpec } from "@amqp/jetstream";
  */
 export const MARKER_TTL_MS: number = 60 * 60 * 1_000;
 
-/** What the topology needs of the bucket of that name. */
+/** Returns the specification of the topology's bucket with that name. */
 export function bucketSpec(name: string): StreamSpec {
   return {
     name: `KV_${name}`,

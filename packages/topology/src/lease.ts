@@ -53,14 +53,14 @@ function currentTtl(bucket: Bucket, options: LeaseOptions): number {
   return Math.max(ttl, Math.min(maxTtl, Math.max(needed, slowestWrite(bucket) * WRITES_PER_TTL)));
 }
 
-/** One held key. */
+/** A lease on one key of the bucket. */
 export class Lease {
   readonly #bucket: Bucket;
   readonly #key: string;
   readonly #value: Uint8Array;
   readonly #options: LeaseOptions;
   #revision: number;
-  /** By the monotonic clock: until then the key is surely ours. */
+  /** The time until which this lease certainly holds the key, by the monotonic clock. */
   #deadline: number;
   #state: "held" | "lapsed" | "released" = "held";
   #timer: NodeJS.Timeout | undefined;
@@ -159,7 +159,7 @@ export class Lease {
     // A shorter time to live takes effect even if its answer is lost.
     this.#deadline = Math.min(this.#deadline, deadline);
     try {
-      // A lease that expired meanwhile is not written again.
+      // A lease that expires before the write is sent is not written again.
       const written = await write(this.#bucket, this.#key, this.#value, this.#revision, ttl, () => this.held());
       if (written === "conflict") {
         this.#lapse();

@@ -168,7 +168,7 @@ class KvBucket implements Bucket {
       return;
     for (let at = 0; at < obsolete.length; at += MAX_CONCURRENT_SWEEP_WRITES) {
       const some = obsolete.slice(at, at + MAX_CONCURRENT_SWEEP_WRITES);
-      // A key that was written meanwhile is a conflict, and stays.
+      // A key that was written after its revision was read is a conflict, and stays.
       await Promise.all(
         some.map(({ key, revision }) => this.#write(key, new Uint8Array(), revision, EXPIRING_MARKER, {})),
       );

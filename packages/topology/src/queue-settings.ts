@@ -32,7 +32,7 @@ export interface QueueSetting {
   /** Which applies if both an argument and a policy have it; absent if no policy can. */
   readonly merge?: "lower" | "argument" | "policy";
   readonly isOperatorKey?: true;
-  /** It is also served without the RabbitMQ profile. */
+  /** Whether the setting is also served without the RabbitMQ profile. */
   readonly isInHip?: true;
 }
 

@@ -25,7 +25,7 @@ export interface VirtualHostMetadata {
   readonly defaultQueueType?: "classic" | "quorum" | "stream";
   /** Only of `/`: the default queue type that new virtual hosts start with. */
   readonly initialQueueType?: "classic" | "quorum" | "stream";
-  /** Only of `/`. The first entry that matches applies. */
+  /** Only `/` has initial limits. The first entry that matches applies. */
   readonly initialLimits?: readonly InitialLimits[];
   /** A negative limit is none. */
   readonly maxConnections?: number;
@@ -40,7 +40,7 @@ export interface Parameter {
   readonly component: string;
   readonly vhost: string;
   readonly name: string;
-  /** May hold passwords. */
+  /** The value may hold passwords. */
   readonly value: unknown;
   /** When a restart was last requested, in milliseconds since the epoch. */
   readonly restartedAt?: number;
@@ -48,12 +48,12 @@ export interface Parameter {
   readonly halted?: { readonly reason: string; readonly restartedAt: number };
 }
 
-/** Stored under `settings`. */
+/** The settings that are stored under the key `settings`. */
 export interface Settings {
   readonly policies: readonly Policy[];
   readonly operatorPolicies: readonly Policy[];
   readonly metadata: VirtualHostMetadata;
-  /** Only of `/`: the virtual hosts that were created at run time. */
+  /** The virtual hosts that were created at run time. Only the settings of `/` list them. */
   readonly vhosts: readonly string[];
   /** Only of `/`: the parameters of all virtual hosts, so that a gateway finds them without opening each. */
   readonly parameters?: readonly Parameter[];

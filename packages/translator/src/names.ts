@@ -21,7 +21,7 @@ export function isRoutedKind(kind: unknown): kind is RoutedKind {
   );
 }
 
-/** What a name belongs to. */
+/** The kind of object that a name belongs to. */
 export type Named = "queue" | "exchange";
 
 /** The most octets of a word: of a consumer's name in JetStream. */

@@ -12,7 +12,7 @@ export class BootError extends Error {
    * @param remedy how to fix it; omitted only if `what` already says so
    */
   constructor(what: string, remedy?: string, options?: ErrorOptions);
-  /** For a message that contains its remedy. */
+  /** This overload takes a message that already contains its remedy. */
   constructor(message: string, options: ErrorOptions);
   constructor(what: string, remedy?: string | ErrorOptions, options?: ErrorOptions) {
     const hasRemedy = typeof remedy === "string";

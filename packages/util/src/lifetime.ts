@@ -8,11 +8,11 @@ import { Count } from "./books.ts";
 
 export class Lifetime {
   readonly #controller: AbortController = new AbortController();
-  /** What the end has to stop or wake. */
+  /** The callbacks that stop or wake work when the lifetime ends. */
   readonly #ends: Set<() => void> = new Set();
   readonly #timers: Count = new Count("timers");
 
-  /** It ends with its parent at the latest. */
+  /** A lifetime ends with its parent at the latest. */
   constructor(parent?: Lifetime) {
     if (parent === undefined) return;
     if (parent.hasEnded) this.end();

@@ -94,7 +94,7 @@ export class Slices {
     return this.run(visiting(items, visit), cost);
   }
 
-  /** As {@link forEach}, and collects the results. */
+  /** Like {@link forEach}, but collects the results. */
   async map<T, U>(items: Iterable<T>, convert: (item: T) => U, cost?: number): Promise<U[]> {
     const results: U[] = [];
     await this.forEach(items, (item) => results.push(convert(item)), cost);

@@ -29,7 +29,7 @@ export function within<T>(timeoutMs: number, work: Promise<T>): Promise<T | unde
   });
 }
 
-/** As {@link within}, for work whose result or failure does not matter. */
+/** Like {@link within}, for work whose result or failure does not matter. */
 export async function atMost(timeoutMs: number, work: Promise<unknown>): Promise<void> {
   await within(timeoutMs, work).catch(() => undefined);
 }

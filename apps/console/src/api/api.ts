@@ -46,7 +46,7 @@ async function request(
     throw new Error("A browser cannot address the names . and ..: use the command line.");
   const response = await fetch(`api/${path}`, {
     ...init,
-    // Else the browser would ask for a password itself.
+    // Without this, the browser would ask for a password itself.
     credentials: "omit",
     // A token has dots, which base64 has not.
     headers: { authorization: `${credential?.includes(".") ? "Bearer" : "Basic"} ${credential}`, accept },

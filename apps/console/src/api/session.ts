@@ -40,7 +40,7 @@ export async function resumeSession(): Promise<void> {
 export async function logOut(): Promise<void> {
   const session = currentLogin()?.session;
   endLogins();
-  // Not every provider has an endpoint for that.
+  // Not every provider has an endpoint for signing off.
   const url = session && (await (await loadFlow()).signOffUrl(session).catch(() => undefined));
   if (url !== undefined) location.assign(url);
 }

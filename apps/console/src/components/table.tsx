@@ -10,9 +10,9 @@ export interface Column<T> {
   readonly title: string;
   readonly cell: (item: T, place: number) => ComponentChildren;
   readonly isNumber?: boolean;
-  /** It is left out on a read-only page. */
+  /** Whether the column is left out on a read-only page. */
   readonly isAction?: boolean;
-  /** It takes a whole line of a stacked row. */
+  /** Whether the column takes a whole line of a stacked row. */
   readonly isWide?: boolean;
   /** The field that the API sorts by. */
   readonly sort?: string;

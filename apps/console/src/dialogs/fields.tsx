@@ -87,7 +87,7 @@ interface ChecksProps {
   readonly label: string;
   /** Each value with its meaning. */
   readonly options: ReadonlyMap<string, string>;
-  /** Those that are not among the options are shown too. */
+  /** The checked values. Values that are not among the options are shown too. */
   readonly checked: readonly string[];
 }
 

@@ -111,7 +111,7 @@ function checkJson(text: string): void {
   }
 }
 
-/** Resolves to base64. */
+/** Compresses the text, and resolves to the result in base64. */
 async function compress(text: string, format: CompressionFormat): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream(format));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());

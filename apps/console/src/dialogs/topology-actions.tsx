@@ -136,10 +136,10 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
 }
 
 interface RemoveProps {
-  /** `the queue orders` */
+  /** The object to remove, such as `the queue orders`. */
   readonly what: string;
   readonly path: string;
-  /** What else is lost. */
+  /** A warning that says what else is lost. */
   readonly warning?: string;
   readonly label?: string;
   readonly next?: string;

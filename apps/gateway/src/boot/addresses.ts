@@ -4,11 +4,11 @@ import type { Gateway } from "./boot.ts";
 
 /** Where clients reach a broker. An address that is not served is undefined. */
 export interface Addresses {
-  /** For AMQP 0-9-1 and 1.0 clients. It contains no credentials. */
+  /** The URL for AMQP 0-9-1 and 1.0 clients. It contains no credentials. */
   readonly url: string;
   /** The URL for AMQP clients that use TLS. */
   readonly tlsUrl?: string | undefined;
-  /** For Azure Service Bus clients, with the emulator's key. */
+  /** The connection string for Azure Service Bus clients, with the emulator's key. */
   readonly connectionString: string;
   /** The management page. Its HTTP API is under `/api`. */
   readonly managementUrl?: string | undefined;

@@ -53,12 +53,12 @@ const STOP_TIMEOUT_MS = 18_000;
 
 /** Covers JetStream's timeout of two seconds, with a margin. */
 const REPORT_TIMEOUT_MS = 3_000;
-/** Also covers the five seconds in which queues are counted. */
+/** This timeout also covers the five seconds in which queues are counted. */
 const METRICS_TIMEOUT_MS = 8_000;
 
 /** Starts the workers; NATS is connected. */
 export async function bootWorkers(config: ConfigOnNats, log: Logger, steps: Steps): Promise<Served> {
-  // The same ports for all, and for those that come later.
+  // The ports are fixed first, so that all workers get the same ones, also workers that start later.
   const { port, tlsPort, management } = await fixPorts(config);
   const tls = config.tls && { ...config.tls, port: tlsPort ?? 0 };
   // The source and the compiled file have the same name.

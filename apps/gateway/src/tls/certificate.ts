@@ -13,7 +13,7 @@ import type { Logger } from "../telemetry/log.ts";
 import { type Listing, listingOf, refreshListing } from "./trust-provider.ts";
 import { readTrustStore, trustStoreFiles } from "./trust-store.ts";
 
-/** With the warnings about its trust store. */
+/** TLS options with the warnings about their trust store. */
 type Certificate = TlsOptions & { readonly warnings?: readonly string[] };
 
 /** Each poll is one stat per file. */

@@ -56,7 +56,7 @@ async function archiveStopped(job: Job): Promise<readonly ArchivedStream[] | und
   const { api, folder, bucket } = job;
   const revision = (await api.stream(`KV_${bucket}`).find())?.state.last_seq ?? 0;
   const streams: ArchivedStream[] = [];
-  // Listed again: a gateway may have created a stream before it stopped.
+  // The streams are listed again, because a gateway may have created one before it stopped.
   for (const name of await api.streamsOf(job)) streams.push(await archiveStream(job, name));
   // A gateway that has stopped again has left the marker of its deleted lease.
   for (const filter of LEASE_KEYS) {
@@ -69,7 +69,7 @@ async function archiveStopped(job: Job): Promise<readonly ArchivedStream[] | und
 }
 
 async function archiveStream(job: Job, name: string): Promise<ArchivedStream> {
-  // The bucket's consumers are watches. One that expires meanwhile would fail the snapshot of a cluster.
+  // The bucket's consumers are watches. One that expires during the snapshot would make it fail on a cluster.
   const withConsumers = name !== `KV_${job.bucket}`;
   const consumers = mustExist(withConsumers ? await job.api.consumers(name) : []);
   const { config, state, chunks } = await job.api.snapshot(name, withConsumers);

@@ -10,7 +10,7 @@ const CHUNK_HEAD_BYTES = 8;
 const MAX_CHUNK_BYTES = 1024 * 1024;
 const ARCHIVE_START = Buffer.from("NATSARC1");
 const EMPTY = Buffer.alloc(0);
-/** What the file store adds to a message, and to its headers. */
+/** The bytes that the file store adds to a message, and to its headers. */
 const RECORD_OVERHEAD_BYTES = 30;
 const HEADER_OVERHEAD_BYTES = 4;
 

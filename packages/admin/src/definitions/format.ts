@@ -86,7 +86,9 @@ export function parseDefinitions(source: string, vhost: string): Definitions {
   return step.value;
 }
 
-/** As {@link parseDefinitions}, for a parsed request. It works in slices, because the gateway is serving clients. */
+/**
+ * Checks a parsed request like {@link parseDefinitions}. It works in slices, because the gateway is serving clients.
+ */
 export function checkDefinitions(value: unknown, vhost: string): Promise<Definitions> {
   return new Slices().run(check({ value, duplicates: [], at: () => "", digits: () => undefined }, vhost));
 }

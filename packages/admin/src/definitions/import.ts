@@ -19,7 +19,7 @@ import { problemsOf, type Step } from "./step.ts";
 import { planUsers } from "./users.ts";
 
 export interface Plan {
-  /** In this order: a binding needs its exchange and its queue. */
+  /** The steps run in the order of these fields, because a binding needs its exchange and its queue. */
   readonly settings: readonly Step[];
   readonly exchanges: readonly Step[];
   readonly queues: readonly Step[];

@@ -16,7 +16,7 @@ import { toStep } from "./settings.ts";
 import { refusedStep, type Step } from "./step.ts";
 
 export const NO_FEDERATION = "federation is not available: use a shovel";
-/** They describe the broker that wrote the file. */
+/** These global parameters describe the broker that wrote the file. */
 const OWN_GLOBALS = ["internal_cluster_id", "cluster_tags"];
 
 export function isFederationKey(key: string): boolean {

@@ -12,7 +12,7 @@ import { isFederationKey } from "./parameters.ts";
 
 /** The arguments that a policy gives a queue or an exchange. */
 export interface Applied {
-  /** Absent: none matches. */
+  /** The name of the policy; absent if none matches. */
   readonly policy?: string;
   readonly arguments: JsonObject;
 }

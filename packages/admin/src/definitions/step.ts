@@ -2,7 +2,7 @@
 import type { Refusal } from "@amqp/core/ports";
 
 export interface Step {
-  /** `queue invoices` */
+  /** The step's display name, such as `queue invoices`. */
   readonly name: string;
   /** Its arguments, and the policy that gives them. */
   readonly details: string;
@@ -10,7 +10,7 @@ export interface Step {
   readonly state: "new" | "present" | { readonly refused: string };
   /** The type of the durable queue that it declares, which may count towards `AMQP_MAX_REPLICATED_QUEUES`. */
   readonly durableType?: string | undefined;
-  /** It is refused because the file federates. */
+  /** Whether the step is refused because the file uses federation. */
   readonly isFederation?: true;
   /** Further fields of its audit line. */
   readonly audit?: object;

@@ -37,7 +37,7 @@ export class Largest {
     this.#broker = broker;
   }
 
-  /** Never rejects. */
+  /** Measures again if the last result has expired. Never rejects. */
   async refresh(): Promise<void> {
     const start = performance.now();
     if (start < this.#validUntil) return;

@@ -59,7 +59,7 @@ export class HttpProtocol implements SharedProtocol {
   readonly #connections: WeakMap<Duplex, HttpConnection> = new WeakMap<Duplex, HttpConnection>();
 
   constructor({ answer, upgrade }: HttpHandlers) {
-    // It never listens: connections are handed to it.
+    // This server never listens: connections are handed to it.
     this.#server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, (request, response) => {
       this.#connections.get(request.socket)?.requested(request, response, answer);
     });
@@ -224,7 +224,7 @@ export class HttpConnection implements ProtocolConnection {
     this.#handshakeBytesLeft += MAX_PIPELINED_BYTES;
   }
 
-  // ProtocolConnection.
+  // The methods of `ProtocolConnection`.
 
   receive(chunk: Buffer): void {
     // A message of a WebSocket is gathered before its protocol sees any of it.

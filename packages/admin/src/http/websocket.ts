@@ -12,7 +12,7 @@ import { isAllowedOrigin } from "./origin.ts";
 
 /** OASIS AMQP WebSocket Binding 2.1, and what Azure calls it. */
 const SUBPROTOCOLS = ["amqp", "AMQPWSB10"];
-/** RFC 6455 7.4.1 */
+/** The close code is defined in RFC 6455, 7.4.1. */
 const UNSUPPORTED_DATA = 1003;
 
 export interface WebSocketOptions {

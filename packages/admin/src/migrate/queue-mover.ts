@@ -33,7 +33,7 @@ export interface QueueMoverOptions {
   readonly queue: LiveQueue;
   /** How often a message may be returned. */
   readonly deliveryLimit: number;
-  /** Also takes messages from a queue that has other consumers. */
+  /** Whether to take messages also from a queue that has other consumers. */
   readonly isForced: boolean;
   readonly turns: Turns;
   openSource(lost: (error: Error) => void): Promise<RemoteEndpoint>;
@@ -51,7 +51,7 @@ export class QueueMover {
   cleared = 0;
   /** Ready on RabbitMQ, or in the current round. Undefined until it is counted. */
   left: number | undefined;
-  /** Why it waits. */
+  /** The reason why the mover is waiting. */
   reason: string | undefined;
   /** It has consumers, or a message that cannot be moved: waiting does not help. */
   needsUser: boolean = false;
@@ -149,7 +149,7 @@ export class QueueMover {
       }
       if (!hasConsumed || delayMs > MAX_RECOUNT_DELAY_MS) {
         this.#wait(consumersRemedy(consumers), { needsUser: true });
-        // Those consumers may return messages.
+        // The queue's other consumers may return messages.
         this.#roundSize = 1;
         return 0;
       }

@@ -118,7 +118,7 @@ export class Monitored {
   readonly storage: Map<string, () => Promise<readonly StoredStream[]>> = new Map();
   /** The deployment's names and its access to JetStream, by the root virtual host of each NATS account. */
   readonly deployments: Map<string, Deployment & { readonly requests: Requests }> = new Map();
-  /** By the root virtual host of each NATS account. */
+  /** The replicated queues, by the root virtual host of each NATS account. */
   readonly replicatedQueues: Map<string, ReplicatedQueues> = new Map();
   /** With `AMQP_AUTH=nats`: the name of each account, by the connection that guards its streams. */
   readonly accounts: WeakMap<object, string> = new WeakMap();

@@ -18,7 +18,7 @@ import type { OpenVirtualHost } from "./open-virtual-host.ts";
 export interface OpenAccount {
   readonly account: Account;
   readonly listener: JetStreamListeners;
-  /** With the gateway's own login. */
+  /** The virtual host that is opened with the gateway's own login. */
   readonly own: OpenVirtualHost;
   /** Disconnects its clients first. Never rejects. */
   close(reason: string): Promise<void>;

@@ -18,7 +18,7 @@ export interface CallAttempts {
   abandon(): void;
 }
 
-/** The calling side. */
+/** Stamps the calls that this gateway makes. */
 export class CallStamps {
   readonly #revision: () => number;
   readonly #caller: string = uniqueId();
@@ -39,7 +39,7 @@ export class CallStamps {
   }
 }
 
-/** The answering side. */
+/** Recognises late and repeated calls by their stamps, on the gateway that answers them. */
 export class LateCalls {
   /** The highest {@link CallStamp.abandoned} of each caller that has abandoned an attempt. */
   readonly #abandoned: Map<string, number> = new Map<string, number>();
@@ -61,7 +61,7 @@ export class LateCalls {
     ledSince: number,
     work: (signal: AbortSignal) => Promise<unknown>,
   ): Promise<unknown> {
-    // Another leader may have answered its repeat.
+    // The call is older than this leadership, so another leader may already have answered a repeat of it.
     if (revision < ledSince) throw new NotLeading("the call was sent before this gateway became the topology leader");
     const key = `${caller} ${call}`;
     const running = this.#running.get(key);

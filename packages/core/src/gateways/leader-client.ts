@@ -232,7 +232,7 @@ export class LeaderClient {
   }
 }
 
-/** Of another gateway's error, only the name is known. */
+/** Errors are compared by name, because only the name of another gateway's error is known. */
 function isRetried(error: unknown): boolean {
   if (error instanceof RemoteError) return RETRIED_ERRORS.has(error.code);
   return error instanceof Error && RETRIED_ERRORS.has(error.name) && isUnavailable(error);

@@ -13,7 +13,7 @@ interface Span {
 }
 
 export class ServingTime {
-  /** Oldest first. */
+  /** The spans of serving time, oldest first. */
   readonly #spans: Span[] = [];
 
   /** Lets the time run, because this process has just seen the bucket's present state. */
@@ -39,7 +39,7 @@ export class ServingTime {
     return totalMs;
   }
 
-  /** For how long the time has run without a break; 0 while it is stopped. */
+  /** How long the serving time has run without a break; 0 while it is stopped. */
   get unbrokenMs(): number {
     const now = performance.now();
     const latest = this.#spans.at(-1);

@@ -28,7 +28,7 @@ export class ExclusiveQueues {
   add(connection: string, queue: string): void {
     const names = this.#byConnection.get(connection) ?? new Set<string>();
     this.#byConnection.set(connection, names.add(queue));
-    // Not from within the topology's listener.
+    // The deletion is deferred, so that it does not run inside the topology's listener.
     if (!this.#options.isOpen(connection)) queueMicrotask(() => this.#deleteInBackground(connection));
   }
 

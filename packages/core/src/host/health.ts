@@ -12,7 +12,7 @@ import type { Log } from "../logger.ts";
 import type { ConsumerState, Held, JetStreamListener } from "../ports/jetstream.ts";
 import { type FrontEnd, STREAM_FULL } from "../ports/virtual-host.ts";
 
-/** What the virtual host does when JetStream's state changes. */
+/** The virtual host's reactions to changes of JetStream's state. */
 export interface HealthListener extends Omit<JetStreamListener, "full" | "writable" | "leaderless"> {
   /** The timeout is about to close the connections. */
   timedOut(): void;
@@ -71,7 +71,7 @@ export class Health implements JetStreamListener {
     this.#frontEnds.delete(frontEnd);
   }
 
-  /** For a login, which depends on its gateway too. Returns the function that ends this. */
+  /** Makes a login's health follow its gateway's. Returns a function that stops following. */
   follow(shared: Health): () => void {
     const frontEnd: FrontEnd = {
       blocked: () => undefined,

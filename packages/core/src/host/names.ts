@@ -42,7 +42,7 @@ export class Names {
     return isFault(fault) ? refuseFault(fault) : undefined;
   }
 
-  /** As {@link check}, for a declaration: reserved names are refused too. */
+  /** Checks the name of a declaration like {@link check}, and refuses reserved names too. */
   checkNew(what: Named, name: string): Refusal | undefined {
     const refusal = this.check(what, name);
     const isPredeclared = what === "exchange" && (PREDECLARED.has(name) || HEADERS_EXCHANGES.has(name));

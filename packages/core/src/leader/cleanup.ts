@@ -63,7 +63,10 @@ export class Cleanup {
     this.#schedule(queue, 0, FIRST_DELAY_MS);
   }
 
-  /** As {@link schedule}, after a pause, if it is not scheduled yet: the operation may still finish by itself. */
+  /**
+   * Schedules the queue's cleanup after a pause, unless it is scheduled already. The operation may still finish by
+   * itself.
+   */
   scheduleLater(queue: string, pause: number = FIRST_DELAY_MS): void {
     if (!this.#timers.has(queue)) this.#schedule(queue, pause, FIRST_DELAY_MS);
   }

@@ -62,7 +62,7 @@ export class ConsumerFilters {
     this.#readAt.delete(queue);
   }
 
-  /** Another gateway may have led meanwhile, so the consumers' filters are unknown. */
+  /** Forgets the consumers' filters, which another gateway may have changed while it was the leader. */
   forgetAll(): void {
     this.#written.clear();
     this.#boundAt.clear();

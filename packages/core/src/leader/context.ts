@@ -81,7 +81,8 @@ const MAX_WRITE_ATTEMPTS = 20;
  */
 export async function retryConflicts<T>(context: LeaderContext, attempt: () => Promise<T | "conflict">): Promise<T> {
   for (let tries = 0; tries < MAX_WRITE_ATTEMPTS; tries++) {
-    // In the tick of the write: a leader that was stopped for longer than its lease must not write.
+    // The lease is checked in the same tick as the write: a leader that was stopped for longer than its lease must not
+    // write.
     context.election.requireLease();
     const written = await attempt();
     if (written !== "conflict") return written;

@@ -16,7 +16,7 @@ import type { OwnerRegistry } from "./owners.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 const CHECK_INTERVAL_MS = 50;
-/** With many watched queues, each check covers this many of them. */
+/** The most watched queues that one check covers. */
 const MAX_CHECKED_QUEUES = 1_000;
 
 /** See `Queues.expire`. */

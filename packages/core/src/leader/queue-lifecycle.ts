@@ -101,8 +101,8 @@ export class QueueLifecycle {
     election.requireLease();
     const id = newQueueId();
     if (spec.type === "stream") {
-      // With the retention of its policies from the start: NATS reserves `max_bytes`, and may lack room for the
-      // argument's.
+      // The stream is created with its policies' retention: NATS reserves `max_bytes`, and may lack room for the
+      // argument's value.
       const effective = { ...record, ...effectiveOfQueue({ name, ...record }, topology.settings()) };
       this.unrecordedStreams.add(id);
       try {
@@ -159,7 +159,8 @@ export class QueueLifecycle {
     const created = await this.#createFirst(queue, startsAbove);
     if (isRefusal(created)) return created;
     const { made, server: name, from = startsAbove ?? (await jetstream.lastSequence()) } = created;
-    // The gateways' wish may have changed meanwhile, and only checkpoints make a consumer in memory durable.
+    // The storage that the gateways want may have changed during the creation. Only checkpoints make a consumer in
+    // memory durable.
     const needsEpoch = !endsWithBroker(queue) || this.#memoryConsumers.wantsCheckpoints(queue) === true;
     const placed = { from, ...(made.isInMemory === true && needsEpoch && { epoch: newEpoch() }) };
     if (name === undefined) return placed;
@@ -249,7 +250,7 @@ export class QueueLifecycle {
       await jetstream.deleteConsumer(queue.name, election.leaseCheck);
     this.#filters.forget(queue.name);
     const bindings = topology.bindingsOf(queue.name);
-    // As for most exclusive queues: the record is gone already, and every gateway knows.
+    // Most exclusive queues return here: the record is gone already, and every gateway knows.
     if (bindings.length === 0 && topology.queue(queue.name) === undefined) return [];
     const exchanges = autoDeleteExchanges(topology, bindings);
     exchanges.push(...(await removeRouted(this.#context, topology.routed.to("queue", queue.name))));

@@ -11,7 +11,7 @@ import { readConsumerState } from "../storage/consumer-state.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
 import type { MonitoringContext } from "./context.ts";
 
-/** Those of the queues' states that cost no request of their own. */
+/** Returns the states of the queues that can be read without a request for each. */
 export async function knownReaderStates(
   context: MonitoringContext,
   queues: readonly Queue[],

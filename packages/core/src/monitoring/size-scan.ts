@@ -36,7 +36,7 @@ const MAX_NATS_CONSUMERS = 50;
 export interface SizeScanContext {
   readonly jetstream: Pick<StreamReader, "streamState">;
   readonly headerScan: Pick<HeaderScan, "read">;
-  /** Of the virtual host that has the whole stream. */
+  /** The topology of the virtual host that has the whole stream. */
   readonly topology: Topology;
   readonly lifetime: Lifetime;
   readonly log: Log;
@@ -53,7 +53,7 @@ interface Target {
 export class SizeScan {
   readonly #context: SizeScanContext;
   readonly #consumers: Consumers | undefined;
-  /** By a queue's id, or a NATS consumer's name. */
+  /** The size runs, by queue id or NATS consumer name. */
   #runs: Map<number | string, SizeRuns> = new Map();
   #natsConsumers: readonly ConsumerState[] = [];
   #index: { readonly revision: number | undefined; readonly targets: FilterIndex<Target> } | undefined;
@@ -71,7 +71,7 @@ export class SizeScan {
     this.#consumers = consumers;
   }
 
-  /** Of a queue with its priority levels, or of a NATS consumer. */
+  /** Returns the size runs of a queue with its priority levels, or of a NATS consumer. */
   runsOf(queueIdOrConsumer: number | string): SizeRuns | undefined {
     return this.#runs.get(queueIdOrConsumer);
   }

@@ -15,7 +15,7 @@ import { forEachConcurrently } from "@amqp/util";
 import type { ConsumerSpec, ConsumerState, CreatedConsumer } from "../ports/jetstream.ts";
 
 const SECOND_NS = 1_000_000_000;
-/** HIP §2. */
+/** The consumers' ack wait, as HIP §2 specifies it. */
 const ACK_WAIT_NS: number = 300 * SECOND_NS;
 const QUEUE_ID_KEY = "amqp-queue-id";
 /** The whole name, if the consumer's own is hashed. */

@@ -19,7 +19,7 @@ export function maxPriority({ type, policy }: Queue): number {
   return type === "quorum" ? QUORUM_MAX_PRIORITY : (policy?.maxPriority ?? 0);
 }
 
-/** By the queue's id, because its name may leave no room, and may be declared again. */
+/** Names a priority level by its queue's id, because the queue's name may leave no room, and may be declared again. */
 export function levelName({ id }: Queue, priority: number): string {
   return `priority-${priority}=09${id}`;
 }

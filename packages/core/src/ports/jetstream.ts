@@ -52,7 +52,7 @@ export interface Publication {
   readonly body: readonly Uint8Array[];
   readonly format?: MessageFormat;
   readonly routed?: Routed;
-  /** Only if the stream has no message on that subject. */
+  /** Whether the message is stored only if the stream has none on its subject. */
   readonly first?: boolean;
   /** See {@link Routed.usesGatewayLogin}. */
   readonly usesGatewayLogin?: boolean;
@@ -105,7 +105,7 @@ export interface ConsumerSpec {
   readonly queueId: number;
   /** Kept by one server only, in memory. */
   readonly isInMemory?: boolean | undefined;
-  /** Of a consumer in memory: its queue is durable. */
+  /** Whether the queue of an in-memory consumer is durable. */
   readonly isDurable?: boolean | undefined;
   /** Starts at the first stored message instead of the stream's end: the consumer replaces a damaged one. */
   readonly deliversAll?: boolean | undefined;
@@ -275,7 +275,7 @@ export interface QueueAcks {
   settle(ackSubject: string, how: Settlement): void;
   /** Naks a delivery whose ack subject is not known; ignored if it is not pending. */
   nakOrphan(queue: string, sequence: number, deliverySequence: number): void;
-  /** As {@link nakOrphan}, with an ack. */
+  /** Like {@link nakOrphan}, but acknowledges the message. */
   ackOrphan(queue: string, sequence: number, deliverySequence: number): void;
   /**
    * Resolves when JetStream has processed every acknowledgement sent to that queue so far. False: it did not answer at
@@ -440,7 +440,7 @@ export interface SideStreams {
   ofDelays(root: string): DelayStream;
 }
 
-/** What a client's own NATS login needs. */
+/** The part of JetStream that a client's own NATS login needs. */
 export interface LoginJetStream extends StreamPublisher, Pick<JetStream, "sideStreams" | "subjectsOn"> {}
 
 export interface JetStream
@@ -463,7 +463,7 @@ export interface JetStream
   askServers(heard: (server: ServerRun) => void): void;
 }
 
-/** Of everything delivered up to `upTo`, a queue needs these sequences only: the others are settled. */
+/** The sequences up to `upTo` that a queue still needs. All other messages delivered up to there are settled. */
 export interface Held {
   readonly upTo: number;
   readonly sequences: readonly number[];
@@ -473,7 +473,7 @@ export interface Held {
 export interface StoredMessage {
   readonly sequence: number;
   readonly subject: string;
-  /** In lists: the size of its body, and what the stream stores beside the body. */
+  /** Set in lists: the size of its body, and what the stream stores beside the body. */
   readonly bytes?: number;
   readonly overheadBytes?: number;
 }
@@ -484,7 +484,7 @@ export interface TrimmedStream extends Pick<StreamReader, "isClustered" | "strea
   allConsumers(): Promise<readonly ConsumerState[]>;
   /** The names of all consumers, which costs a fraction of {@link allConsumers}; some may not be durable. */
   consumerNames(): Promise<readonly string[]>;
-  /** As {@link allConsumers}, one of them. */
+  /** Like {@link allConsumers}, but reads one consumer by name. */
   durableConsumer(name: string): Promise<ConsumerState | undefined>;
   /** Every subject in the stream, with its number of messages. */
   subjects(): Promise<ReadonlyMap<string, number>>;

@@ -5,7 +5,7 @@ import { type Refusal, refuse } from "../refusals.ts";
 /** An exchange as a client declares it. */
 export interface ExchangeSpec {
   readonly name: string;
-  /** As the client sent it; an unknown type is refused. */
+  /** The exchange type as the client sent it. An unknown type is refused. */
   readonly kind: string;
   readonly durable: boolean;
   readonly autoDelete: boolean;

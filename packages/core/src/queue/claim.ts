@@ -174,7 +174,7 @@ export class Claim {
       this.#ticket = this.#context.nextNumber();
       const grant = await peers.own(this.ownership);
       if (grant.replica !== self) return grant.replica;
-      // For the previous owner's handover, and the gateways that may hold its deliveries.
+      // The sync brings the previous owner's handover, and the gateways that may hold its deliveries.
       await topology.sync();
       const present = topology.queue(queue.name);
       const isValid = reports === this.#context.reports() && self === peers.self && peers.holdsLease;

@@ -1,4 +1,4 @@
-/** What the queues need from their gateway. */
+/** The parts of a gateway that its queues need. */
 
 import type { Handover, Topology } from "@amqp/topology";
 import type { Slices } from "@amqp/util";
@@ -49,7 +49,7 @@ export interface Peers {
   readonly origin: string;
   /** This gateway's present id. */
   readonly self: string;
-  /** By this process's own clock, in this tick. */
+  /** Whether the gateway holds its lease in this tick, by this process's own clock. */
   readonly holdsLease: boolean;
   /** The other gateways with a lease. */
   readonly others: readonly string[];

@@ -37,12 +37,12 @@ export class RecoveryBudget {
     return this.#inTurn(this.#turns, task, "high");
   }
 
-  /** As {@link run}, for a queue without a consumer. */
+  /** Like {@link run}, but for a queue without a consumer. */
   runReader(task: Task): Promise<void> {
     return this.#inTurn(this.#readers, task);
   }
 
-  /** As {@link run}, with a low priority. */
+  /** Like {@link run}, but with a low priority. */
   runWhenIdle(task: Task): Promise<void> {
     return new Promise(
       (resolve, reject) =>

@@ -9,7 +9,7 @@ import type { StreamReader } from "../ports/jetstream.ts";
 import { visitedPrefixes } from "../storage/header-scan.ts";
 import type { Clock } from "./clock.ts";
 
-/** With fewer subjects, the visits are cheaper than more renewals. */
+/** If the stream has fewer subjects than this, the visits are cheaper than more renewals. */
 const MIN_SUBJECTS = 10_000;
 /** A block has 8 MiB. */
 const RENEWAL_BYTES: number = 6 * 1024 * 1024;
@@ -30,7 +30,7 @@ export class RenewalPace {
   #reading: { readonly sequence: number; readonly at: number } = { sequence: 0, at: Number.NEGATIVE_INFINITY };
   #isReading: boolean = false;
   #bytesPerMs: number = 0;
-  /** Of a few recent messages; empty while the stream has few subjects. */
+  /** The subjects of a few recent messages; empty while the stream has few subjects. */
   #subjects: readonly string[] = [];
 
   constructor(stream: Pick<StreamReader, "streamState" | "messageAbove">, clock: Pick<Clock, "elapsed">) {

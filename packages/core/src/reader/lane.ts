@@ -188,7 +188,7 @@ export class Lane<Member> {
   async #skip(filters: readonly string[], search: GapSearch): Promise<void> {
     const above = this.position;
     const upTo = await search(filters, above).catch(() => above);
-    // A binding or a feed that was added meanwhile may have messages in the gap.
+    // A binding or a feed that was added during the search may have messages in the gap.
     if (filters !== this.#filters) return;
     if (upTo > this.position) {
       this.position = upTo;

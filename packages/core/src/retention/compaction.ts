@@ -40,7 +40,8 @@ const MIN_PAUSE_MS = 1_000;
 const QUIET_PAUSE_MS = 10_000;
 const MAX_QUIET_PAUSE_MS = 60_000;
 /**
- * With more subjects, whole exchanges are examined instead. That saves the listing, and finds fewer removable messages.
+ * If there are more subjects than this, whole exchanges are examined instead. That saves the listing, and finds fewer
+ * removable messages.
  */
 const MAX_LISTED_SUBJECTS = 100_000;
 /**

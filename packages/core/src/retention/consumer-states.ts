@@ -14,7 +14,7 @@ import { isLostFromMemory } from "../storage/consumer-state.ts";
 import { recordFilter, recordsLike } from "../storage/transaction.ts";
 import type { RetentionContext } from "./context.ts";
 
-/** With fewer idle consumers, reading all of them is cheaper than finding out which ones to skip. */
+/** If fewer consumers than this are idle, reading all of them is cheaper than finding out which ones to skip. */
 const SELECTIVE_READ_MIN_CONSUMERS = 100;
 /** Listing the stream's subjects costs less than reading the consumers, up to so many subjects for each of them. */
 const MAX_SUBJECTS_PER_CONSUMER = 10;

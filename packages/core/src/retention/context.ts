@@ -1,4 +1,4 @@
-/** What the trim and the compaction need of their gateway. */
+/** The parts of a gateway that the trim and the compaction need. */
 
 import type { Topology } from "@amqp/topology";
 import type { Lifetime } from "@amqp/util";

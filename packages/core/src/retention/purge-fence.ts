@@ -46,7 +46,7 @@ export class PurgeFence {
     this.#prefix = consumerPrefix;
   }
 
-  /** The same fence, for a tenant on the stream. */
+  /** Returns this fence as a tenant on the stream uses it. */
   within(consumerPrefix: string): PurgeFence {
     return new PurgeFence(this.#bucket, this.#topology, this.#stream, consumerPrefix);
   }

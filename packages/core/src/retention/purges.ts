@@ -25,7 +25,7 @@ const BYTE_COST_US = 0.0006;
  */
 const RECOUNT_COST_US = 1_500;
 const DELETION_COST_US = 40;
-/** With fewer backlogs, the recount blocks publishes too briefly to be worth single deletions. */
+/** If there are fewer backlogs than this, the recount blocks publishes too briefly to be worth single deletions. */
 const MIN_RECOUNTED_CONSUMERS = 100;
 
 /**

@@ -19,7 +19,7 @@ import type { RetentionView } from "./view.ts";
  */
 const MIN_SETTLED_MESSAGES = 1_000;
 const MIN_SETTLED_BYTES = 16 * 1024 * 1024;
-/** The same threshold as a share of the stream's size limit. */
+/** The threshold above, as a share of the stream's size limit. */
 const MIN_SETTLED_RATIO = 0.05;
 /**
  * Above this share of the size limit, free space matters more than the load on NATS, and removal runs at full speed.
@@ -39,7 +39,7 @@ const MAX_PAUSE_MS = 30_000;
 
 /** The result of a queue's latest examination. */
 interface Examined {
-  /** By the monotonic clock. */
+  /** The time of the examination, by the monotonic clock. */
   readonly at: number;
   /** Milliseconds until the next examination. */
   readonly pause: number;
@@ -52,7 +52,7 @@ export class SettledMessages {
   readonly #context: RetentionContext;
   readonly #stream: TrimmedStream;
   readonly #examined: Map<string, Examined> = new Map();
-  /** By queue: the sequence up to which its messages were listed at least once. */
+  /** The sequence up to which each queue's messages were listed at least once. */
   readonly #listedUpTo: Map<string, number> = new Map();
   readonly #status: TaskStatus;
   #running: Promise<void> | undefined;

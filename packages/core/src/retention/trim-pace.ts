@@ -141,7 +141,7 @@ const MAX_SAMPLES = 200;
 
 export class KeptHistory {
   readonly #keep: Keep;
-  /** Ascending. */
+  /** The samples, in ascending order. */
   #samples: Sample[] = [];
   #created: string = "";
 

@@ -153,12 +153,12 @@ export class RetentionView {
     return this.consumers.filter(({ isReader }) => isReader !== true);
   }
 
-  /** The same view, limited to the messages up to that sequence. */
+  /** Returns a copy of this view that ends at `lastSequence`. */
   upTo(lastSequence: number): RetentionView {
     return new RetentionView(this.#context, this.#jetstream, { ...this, stream: { ...this.stream, lastSequence } });
   }
 
-  /** The same view, which may purge all messages but these. */
+  /** Returns a copy of this view that may purge all messages except the wanted ones. */
   sparing(wanted: readonly FirstWanted[]): RetentionView {
     const guard = new PurgeGuard(wanted, this.#context.log);
     return new RetentionView(this.#context, this.#jetstream, { ...this, guard });

@@ -11,7 +11,7 @@ const KEPT_KEYS = 16;
 const MAX_EXCHANGES = 4_096;
 
 export class Bypasses {
-  /** By the exchange's word. `keys` is a ring buffer. */
+  /** The entries, by the exchange's word. `keys` is a ring buffer. */
   readonly #entries: Map<string, { count: number; readonly keys: string[] }> = new Map();
 
   record(plan: Plan, routingKey: string): void {

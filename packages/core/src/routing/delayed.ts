@@ -17,7 +17,7 @@ export interface DelayedAddress {
   readonly origin: string;
   /** The `x-delay` for which it has waited. */
   readonly delayMs?: number | undefined;
-  /** Of a delayed retry: the queue that it returns to, and its counts. */
+  /** Set for a delayed retry: the queue that the message returns to, and its counts. */
   readonly retry?:
     | ({ readonly queueId: number } & Pick<Routed, "failures" | "releases" | "formerFailures">)
     | undefined;

@@ -1,7 +1,10 @@
 /** Chooses the `BCC` keys that are stored with each copy of a message, so that its dead letter can follow them. */
 import type { Route } from "../ports/virtual-host.ts";
 
-/** As base64, they fit a NATS header beside the largest properties that are never moved to the payload. */
+/**
+ * In base64, hidden keys of this size fit a NATS header beside the largest properties that are never moved to the
+ * payload.
+ */
 const MAX_STORED_BYTES = 12_000;
 
 /** Each key is stored behind one byte of length. */

@@ -16,7 +16,7 @@ export interface Plan {
   readonly denied?: string;
   /** The queues that take it, where they had to be looked up. */
   readonly queues?: readonly string[];
-  /** Those of them that `subjects` reach: all by one subject, or each by the subject at its index. */
+  /** The queues that `subjects` reach: all by one subject, or each by the subject at its index. */
   readonly subjectQueues?: readonly string[];
   /** The queues that reject it. */
   readonly full?: readonly Queue[];

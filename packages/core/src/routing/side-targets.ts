@@ -14,7 +14,7 @@ const RESUME_RATIO = 0.75;
 
 export interface StreamTarget {
   readonly queue: string;
-  /** Of a message for this queue on the default exchange. */
+  /** The subject of a message that is sent to this queue through the default exchange. */
   readonly directSubject: string;
   readonly stream: QueueStream;
 }

@@ -65,7 +65,7 @@ export async function findConsumer(
   }
   const since = performance.now();
   for (;;) {
-    // The leader has rebuilt it meanwhile.
+    // If the record names another server now, the leader has rebuilt the consumer during the wait.
     if (storageOf(topology.queue(name))?.server?.id !== server.id) return await findConsumer(context, name, servers);
     if (isAnswered) break;
     if (isUnserved || servers?.hasEnded(server) === true) return undefined;

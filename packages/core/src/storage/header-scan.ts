@@ -184,7 +184,7 @@ export class HeaderScan {
   }
 }
 
-/** For each filter with a wildcard, the beginning of the subjects that it visits. */
+/** Returns, for each filter with a wildcard, the prefix of the subjects that the filter visits. */
 export function visitedPrefixes(consumers: readonly Pick<ConsumerState, "filters">[]): readonly string[] {
   return consumers.flatMap(({ filters }) =>
     filters.flatMap((filter) => /^(.+?\.)[*>](?:\.|$)/.exec(filter)?.[1] ?? []),

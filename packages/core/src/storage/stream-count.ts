@@ -12,7 +12,7 @@ import { anyAbove, DENSE_SPACING, isSame, type Segment, scan } from "./stream-se
 /** A segment costs several temporary consumers, so many short ones are cheaper to list. */
 const SCAN_MIN_SEGMENTS = 8;
 const SCAN_MAX_MESSAGES_PER_SEGMENT = 200;
-/** What one count may list for the sake of exactness, in messages of a list without filters. */
+/** The most that one count may list in order to be exact, measured in messages of a list without filters. */
 const LIST_BUDGET_MESSAGES = 2_000;
 const QUICK_LIST_BUDGET_MESSAGES = 200;
 

@@ -33,7 +33,7 @@ import type { Profile } from "../ports/profile.ts";
 /** A valid organisation name: one token of a subject, of a consumer name and of a bucket key. */
 const ORG = /^[A-Za-z0-9_-]{1,63}$/;
 
-/** One tenant's prefixes. */
+/** The prefixes that belong to one tenant. */
 export interface TenantScope {
   readonly org: string;
   /** The prefix of its subjects: `amqp.@<org>`. */

@@ -23,7 +23,7 @@ export class StreamQueues {
   readonly #codec: PropertyCodec;
   readonly #log: Log;
   readonly #consumers: Map<string, Set<StreamConsumer>> = new Map();
-  /** Of each queue that has had a consumer here. */
+  /** The traffic of each queue that has had a consumer here. */
   readonly #traffic: Map<string, QueueTraffic> = new Map();
 
   constructor(jetstream: JetStream, topology: Topology, codec: PropertyCodec, log: Log) {
@@ -59,7 +59,7 @@ export class StreamQueues {
     }));
   }
 
-  /** Starts a consumer of a stream queue. Undefined if the queue was deleted meanwhile. */
+  /** Starts a consumer of a stream queue. Undefined if the queue was deleted before the consumer could start. */
   async subscribe(queue: Queue, subscriber: Subscriber, options: SubscribeOptions): Promise<Subscription | undefined> {
     const stream = this.streamOf(queue);
     const log = childLogger(this.#log, { queue: toName(queue.name) });

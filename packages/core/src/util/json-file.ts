@@ -98,7 +98,7 @@ export function parseJsonFile(text: string): JsonFile {
   return { value: top[0], duplicates, at, digits: (container, name) => digits.get(container)?.get(name) };
 }
 
-/** As {@link parseJsonFile}, for the value alone. Plain JSON takes a fraction of the time. */
+/** Like {@link parseJsonFile}, but returns only the value. Plain JSON takes a fraction of the time. */
 export function parseJsonValue(text: string): unknown {
   try {
     const value: unknown = JSON.parse(text);

@@ -24,13 +24,13 @@ interface SavedState {
   readonly checksum: string;
   /** The consumer's state, encoded in base64. */
   readonly state: string;
-  /** Of the consumer's folder. */
+  /** The modification time of the consumer's folder. */
   readonly modifiedMs: number;
 }
 
 export class ConsumerStates {
   readonly #dataDir: string;
-  /** By the consumer's folder. */
+  /** The saved states, by the consumer's folder. */
   #saved: ReadonlyMap<string, SavedState> = new Map();
 
   constructor(dataDir: string) {
@@ -68,7 +68,7 @@ export class ConsumerStates {
         states.set(folder, before);
         continue;
       }
-      // In this order, a deleted consumer's state never gets its successor's checksum.
+      // The checksum is read before the state, so that a deleted consumer's state never gets its successor's checksum.
       const checksum = checksumOf(folder);
       states.set(folder, { checksum, state: read(folder, STATE_FILE).toString("base64"), modifiedMs });
       if (checksum !== before?.checksum) reconfigured.push(folder);

@@ -86,7 +86,7 @@ export interface StoredRecord {
   /** The position of the record in its block. */
   readonly offset: number;
   readonly sequence: bigint;
-  /** It marks the message with that sequence as deleted. */
+  /** Whether the record marks the message with that sequence as deleted. */
   readonly isTombstone: boolean;
   /** The NATS header block; empty without headers. */
   readonly headers: Buffer;

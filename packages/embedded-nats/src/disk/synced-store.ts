@@ -40,7 +40,7 @@ export class SyncedStore {
 
   /** Call this before nats-server starts. A killed process loses no cached data, so only a new cache needs a repair. */
   async recover(): Promise<void> {
-    // Also after an orderly stop, which does not sync the latest states.
+    // The states are restored also after an orderly stop, which does not sync the latest states.
     for (const folder of new ConsumerStates(this.#dataDir).restore()) {
       const text = "the machine stopped before a queue's position was synced: it repeats its latest messages";
       this.#log.warn({ consumer: basename(folder) }, text);

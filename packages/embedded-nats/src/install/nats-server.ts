@@ -19,7 +19,7 @@ export { MINIMUM_VERSION } from "./version.ts";
 /** A nats-server that can be used. */
 export interface FoundNatsServer {
   readonly path: string;
-  /** `2.15.1` */
+  /** The server's version, such as `2.15.1`. */
   readonly version: string;
   /** Where it came from, for the log. */
   readonly from: string;

@@ -25,7 +25,7 @@ export function signalServer(pid: number, name: NodeJS.Signals): void {
   }
 }
 
-/** Resolves after `ended`. */
+/** Stops the server, and resolves after `ended` has. */
 export async function stopServer(
   signal: (name: NodeJS.Signals) => unknown,
   ended: Promise<unknown>,

@@ -11,10 +11,10 @@ export type SendRequest = (
   subject: string,
   payload: Uint8Array | string,
   options: {
-    /** Milliseconds. */
+    /** The timeout in milliseconds. */
     readonly timeout: number;
     readonly headers?: Readonly<Record<string, string>> | undefined;
-    /** It has to be written in this tick. */
+    /** Whether the request has to be written in this tick. */
     readonly atOnce: boolean;
   },
 ) => Promise<string>;

@@ -77,7 +77,7 @@ export async function untilCreated(
     try {
       info = await requests.read<StreamLeadership>(`CONSUMER.INFO.${stream}.${consumer}`, undefined, INFO_TIMEOUT_MS);
     } catch (error) {
-      // The consumer was deleted meanwhile.
+      // The consumer was deleted between two polls.
       if (hasCode(error, Code.consumerNotFound)) return;
       // Nobody answers before its first leader is elected.
       if (!isUnavailable(error)) throw error;

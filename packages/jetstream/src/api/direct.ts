@@ -33,7 +33,7 @@ export interface DirectRequest {
 export interface DirectMessage {
   readonly subject: string;
   readonly sequence: number;
-  /** In RFC 3339, with nanoseconds. */
+  /** The time in RFC 3339 format, with nanoseconds. */
   readonly time: string;
   /** The stored header block; empty if there is none. */
   readonly headers: Buffer;

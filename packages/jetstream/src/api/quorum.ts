@@ -13,7 +13,7 @@ export const DEPOSED_LEADER_MS = 20_000;
 const MAX_SILENCE_MS = 3_000;
 const NS_PER_MS = 1_000_000;
 
-/** What an answer to `STREAM.INFO` or `CONSUMER.INFO` says about its Raft group. */
+/** The state of a Raft group, as an answer to `STREAM.INFO` or `CONSUMER.INFO` reports it. */
 export interface StreamLeadership {
   /** The time of the answer, by the server's clock. */
   readonly ts?: string;

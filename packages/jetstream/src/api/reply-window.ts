@@ -33,7 +33,7 @@ export class ReplyWindow {
     }
   }
 
-  /** The replies that were under way may have been the reason. */
+  /** Called at a disconnect, which the replies that were under way may have caused. */
   disconnected(): void {
     if (this.#running.value > 1) this.#replyBytes = this.#maxBytes();
   }

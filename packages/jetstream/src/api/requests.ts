@@ -32,9 +32,9 @@ interface ApiReply extends StreamLeadership {
 /** The timeouts of {@link Requests}. */
 export interface RequestsOptions {
   readonly domain: string | undefined;
-  /** For writes: below the lease, milliseconds. */
+  /** The timeout of writes in milliseconds, which is shorter than the lease. */
   readonly writeTimeout: number;
-  /** For reads, which are repeated until then, milliseconds. */
+  /** The time in milliseconds for which a read is repeated. */
   readonly readTimeout: number;
   /** The timeout of a read's first attempt, which doubles. A server that has just died is soon given up. */
   readonly firstAttemptMs?: number | undefined;
@@ -93,7 +93,7 @@ export class Requests {
     return this.#options.domain;
   }
 
-  /** Also true behind a leaf node, once a cluster has answered. */
+  /** Whether NATS is clustered. Also true behind a leaf node, once a cluster has answered. */
   get isClustered(): boolean {
     return this.#isClustered || this.connection.client.info?.cluster !== undefined;
   }
@@ -122,7 +122,7 @@ export class Requests {
     return this.#read(`STREAM.MSG.GET.${stream}`, query, this.#options.readTimeout, readMessageReply);
   }
 
-  /** As {@link read}, of a consumer's state as its leader has it. */
+  /** Reads a consumer's state like {@link read}, as the consumer's leader has it. */
   readConsumer<T>(stream: string, consumer: string, timeout: number = this.#options.readTimeout): Promise<T> {
     return this.#read(`CONSUMER.INFO.${stream}.${consumer}`, undefined, timeout, (verb, reply) => {
       if (reply.error !== undefined || isFromConsumerLeader(reply, this.#isClustered)) return readReply<T>(verb, reply);

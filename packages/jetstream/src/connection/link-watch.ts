@@ -25,7 +25,7 @@ type View = readonly [server: string, heard: readonly string[]];
 /** Keeps the connections of this process off the ends of a broken link between NATS servers. */
 export class LinkWatch {
   readonly #options: LinkWatchOptions;
-  /** By the name of the cluster. */
+  /** The broken links, by the name of the cluster. */
   readonly #clusters: Map<string, BrokenLinks<MovableConnection>> = new Map();
 
   constructor(options: LinkWatchOptions) {

@@ -55,7 +55,7 @@ export interface Wire {
    * @throws as {@link send}
    */
   publish(subject: string, reply: string, payload: Uint8Array, head?: Uint8Array): void;
-  /** As {@link publish} without a reply; {@link mayWrite} is asked. */
+  /** Like {@link publish} without a reply subject. It consults {@link mayWrite}. */
   settle(subject: string, payload: Uint8Array): void;
   /**
    * The reply subject is `inbox` followed by `number`. The octets must not change until there is an answer.

@@ -8,13 +8,13 @@ const TURN_MS = 100;
 const MAX_OVERTAKES = 8;
 
 export interface TurnTaker {
-  /** It has got the turn that it waited for. */
+  /** Called when the taker gets the turn that it waited for. */
   resume(): void;
 }
 
 export class BacklogTurns {
   readonly size: number;
-  /** With the start of each turn, by the monotonic clock. */
+  /** The holders of turns, each with the start of its turn by the monotonic clock. */
   readonly #holders: Map<TurnTaker, number> = new Map();
   /** New pulls come first: most of them find no backlog. */
   readonly #new: Set<TurnTaker> = new Set();

@@ -42,7 +42,7 @@ export class Provisioner {
     this.#report = report;
   }
 
-  /** Changes nothing. */
+  /** Inspects the stream and the account, and changes nothing. */
   async survey(spec: StreamSpec): Promise<StreamSurvey> {
     const account = await this.#api<AccountLimits>("INFO");
     const present = await this.read(spec.name);

@@ -35,7 +35,7 @@ export interface RollbackGuardOptions {
   /** The prefix of these records, if the stream is a tenant's. */
   readonly keyPrefix?: string | undefined;
   readonly domain: string | undefined;
-  /** Called once. */
+  /** Called once, when the rollback is detected. */
   rolledBack(error: StorageRolledBack): void;
   readonly log: Log;
 }
@@ -232,7 +232,7 @@ export class RollbackGuard implements SequenceGuard {
     if (this.isRolledBack) return;
     this.#isRolledBack = true;
     this.#options.log.error({}, `NATS has lost data: ${loss}`);
-    // Not inside the handling of a PubAck.
+    // The listeners are deferred, so that they do not run inside the handling of a PubAck.
     queueMicrotask(() => {
       for (const listener of this.listeners) listener();
     });

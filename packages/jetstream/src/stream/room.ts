@@ -30,9 +30,9 @@ export interface Usage {
 }
 
 export interface Room {
-  /** For clients' messages. Negative above the limit. */
+  /** The room for clients' messages. It is negative above the limit. */
   readonly clientBytes: number;
-  /** For the broker's own writes, such as dead letters. */
+  /** The room for the broker's own writes, such as dead letters. */
   readonly brokerBytes: number;
   /** The stream's size when clients have used their room. */
   readonly fullAtBytes: number;

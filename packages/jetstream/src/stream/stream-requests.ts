@@ -94,7 +94,7 @@ export class StreamRequests {
     return info;
   }
 
-  /** As {@link info}; undefined if there is no such stream. */
+  /** Like {@link info}, but resolves to undefined if there is no such stream. */
   find(): Promise<StreamInfo | undefined> {
     return unless(this.info(), Code.streamNotFound);
   }

@@ -22,7 +22,7 @@ export interface SubjectCounter {
   readonly stream: StreamRequests;
   readonly subjects: number;
   readonly readAt: number;
-  /** Since the latest reading. */
+  /** Whether there has been a write since the latest reading. */
   readonly hasWritten: boolean;
   read(): Promise<void>;
 }

@@ -103,6 +103,6 @@ export async function untilDone<T>(task: RetriedTask, attempt: () => Promise<T>)
     return isWanted();
   };
   const retried = retry(async () => (isWanted() ? await attempt() : undefined), { ...task, shouldRetry, ref: false });
-  // It rejects only when the task was ended.
+  // The retry rejects only when the task was ended.
   return await retried.catch(() => undefined);
 }

@@ -41,7 +41,7 @@ export interface HandshakeConnection {
   drop(reason: string): void;
 }
 
-/** What connection.tune negotiates. */
+/** The values that connection.tune negotiates. */
 export interface Tuning {
   readonly channelMax: number;
   /** Octets of a whole frame. */

@@ -10,7 +10,7 @@ const MAX_CONNECTION_BYTES: number = 8 * 1024 * 1024;
 /** The objects around one message. */
 const OVERHEAD_BYTES = 512;
 
-/** What all connections of a process hold. */
+/** The input that all connections of a process hold together. */
 export interface HeldTotal {
   bytes: number;
   readonly maxBytes: number;

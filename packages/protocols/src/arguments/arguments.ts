@@ -26,7 +26,7 @@ import {
   typeFault,
 } from "./table.ts";
 
-/** What the virtual host decides about arguments. */
+/** The virtual host's settings that decide how arguments are read. */
 export type ArgumentRules = Pick<VirtualHost, "profile" | "defaultQueueType">;
 
 /** As in RabbitMQ, the default type applies only to a queue that can be a quorum queue. */

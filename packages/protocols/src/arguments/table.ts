@@ -174,7 +174,7 @@ export function findArgument(name: string, profile: Profile = "hip"): Argument |
   return Object.hasOwn(ARGUMENTS, name) ? ARGUMENTS[name] : undefined;
 }
 
-/** As {@link findArgument}. A consumer's `x-consumer-timeout` overrides that of its queue. */
+/** Like {@link findArgument}, but for a consumer, whose `x-consumer-timeout` overrides that of its queue. */
 export function findConsumerArgument(name: string, profile: Profile = "hip"): Argument | undefined {
   if (name !== "x-consumer-timeout" || !serves(profile, "all-arguments")) return findArgument(name, profile);
   return {

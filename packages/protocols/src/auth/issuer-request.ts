@@ -16,7 +16,7 @@ export interface IssuerTrust {
 }
 
 export interface RequestTrust extends IssuerTrust {
-  /** For a server that asks for a client certificate. */
+  /** The client certificate, for a server that asks for one. */
   readonly client?:
     | { readonly certFile: string; readonly keyFile: string; readonly passphrase?: string | undefined }
     | undefined;

@@ -11,7 +11,7 @@ import { type IssuerTrust, requestJson } from "./issuer-request.ts";
 const MAX_KEY_AGE_MS = 10 * 60_000;
 /** The minimum time between fetches caused by unknown keys, since any client can name any key. */
 const FETCH_COOLDOWN_MS = 10_000;
-/** The same while there are no keys yet. */
+/** The cooldown between fetches while there are no keys yet. */
 const FIRST_FETCH_COOLDOWN_MS = 1_000;
 /** Shorter than the handshake's timeout. */
 const FETCH_TIMEOUT_MS = 5_000;

@@ -15,7 +15,7 @@ import { RefCounted, type Reference, type Resource } from "./ref-counted.ts";
 
 /** Which tokens are accepted. */
 export interface TokenRules {
-  /** What `iss` must be. */
+  /** The value that `iss` must have. */
   readonly issuer: string;
   /** One of these must be among `aud`. */
   readonly audience: readonly string[];

@@ -10,7 +10,7 @@ import { JetStreamUnavailable } from "@amqp/core/ports";
 export interface Resource {
   /** Whether closing it while it is unused would lose something. */
   readonly holdsTransient: boolean;
-  /** Never rejects. */
+  /** Closes the resource. Never rejects. */
   close(): Promise<void>;
 }
 

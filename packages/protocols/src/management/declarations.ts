@@ -32,7 +32,7 @@ export interface ExchangeDeclaration {
 /** What a queue is declared with; what is absent has the default of AMQP. */
 export interface QueueDeclaration {
   readonly durable?: boolean;
-  /** It is deleted when the {@link Management} is closed. */
+  /** Whether the queue is deleted when the {@link Management} is closed. */
   readonly exclusive?: boolean;
   readonly autoDelete?: boolean;
   readonly arguments?: JsonObject;

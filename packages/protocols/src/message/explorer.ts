@@ -28,7 +28,7 @@ export interface BrowsedMessage {
   readonly returns?: number;
   /** The headers as an encoded field table, if they have types that JSON lacks. */
   readonly encodeTypedHeaders?: () => Uint8Array | undefined;
-  /** Only for Service Bus. */
+  /** The message's state, which only Service Bus has. */
   readonly state?: "active" | "scheduled" | "deferred";
 }
 
@@ -45,7 +45,7 @@ export interface MessageSelection {
   readonly header?: string | undefined;
   /** The body contains this text, in UTF-8. */
   readonly text?: string | undefined;
-  /** Only for Service Bus. */
+  /** The state to select, which only Service Bus has. */
   readonly state?: string | undefined;
   readonly session?: string | undefined;
   /** At most this many, the oldest first. */
@@ -99,7 +99,7 @@ export class ExplorerError extends Error {
   }
 }
 
-/** Ignores {@link MessageSelection.count}. */
+/** Whether the message matches the selection. Ignores {@link MessageSelection.count}. */
 export function isSelected(message: BrowsedMessage, selection: MessageSelection): boolean {
   const { sequences, reason, origin, state, session, messageId, correlationId, header, text } = selection;
   return (

@@ -6,7 +6,7 @@ import { arrayOf, type Entries, fields, lookup, symbol, textOf, typed, type Valu
 import type { Delivery } from "@amqp/core/ports";
 import { COPIES, EXCHANGE, nestedHeaderAnnotation, ROUTING_KEY, toField } from "./convert.ts";
 
-/** They replace the message's own annotations of those names. */
+/** Adds RabbitMQ's annotations, which replace the message's own annotations of the same names. */
 export function withRabbitMqAnnotations(own: Entries, delivery: Delivery): Entries {
   const { exchange, routingKey, format, isDeadLetter, time } = delivery;
   const copies = format === "amqp-0-9-1" ? lookup(own, nestedHeaderAnnotation("CC")) : undefined;

@@ -22,7 +22,7 @@ export interface RegisteredConnection {
 /** The protocols, as RabbitMQ's metrics name them. */
 export type ProtocolName = "amqp091" | "amqp10";
 
-/** What the ports of a broker have accepted, refused and carried. */
+/** Counts of the connections and traffic that a broker's ports have accepted, refused and carried. */
 export interface ConnectionStatistics {
   /** Now: open sockets, open connections, and connections in their handshake. */
   readonly sockets: number;

@@ -19,7 +19,7 @@ import type { Transport } from "./transport.ts";
 /** The members of {@link Services} that are the same for all connections of a port. */
 type PortSettings = Omit<Services, keyof AcceptedConnection | "clusterName">;
 
-/** What the connections of a port share. */
+/** The options that the connections of a port share. */
 export interface ConnectionsOptions extends PortSettings {
   readonly protocol: Protocol;
   /** The registry and the rate limiter belong to the process, and serve all of its ports. */
@@ -71,7 +71,7 @@ export class Connections {
       if (this.#connections.has(accepted)) accepted.connection?.fail(refuse("forced", { text: reason }));
     });
     await Promise.all(stopping);
-    // A TLS handshake may have ended meanwhile.
+    // A TLS handshake may have ended while the other connections were stopping.
     this.closeAll(reason);
   }
 

@@ -34,7 +34,7 @@ export class DeliveryGate {
     this.#hasDeliveries = true;
   }
 
-  /** To be asked right before each write. */
+  /** Whether the connection may write. Must be called right before each write. */
   mayWrite(): boolean {
     if (this.#isHolding) return false;
     if (this.#hasDeliveries && !this.#owner.mayDeliver) {

@@ -11,7 +11,7 @@ export const HANDSHAKE_BUDGET_BYTES: number = 64 * 1024 * 1024;
 export type HandshakeResource = "bytes" | "sessions" | "links";
 
 export class HandshakeBudget<Connection> {
-  /** The oldest first. */
+  /** The cost of each connection, oldest first. */
   readonly #costs: Map<Connection, number> = new Map();
   #total = 0;
 

@@ -41,7 +41,7 @@ interface FailedLogins {
 export class LoginRateLimiter {
   readonly #longest: number;
   readonly #key: Uint8Array = randomBytes(16);
-  /** By address, and by the digest of the username. */
+  /** The failed logins, by address, and by the digest of the username. */
   readonly #addresses: Map<string, Map<number, FailedLogins>> = new Map();
 
   /** @param longest milliseconds between two logins at most; 0: no delay. */

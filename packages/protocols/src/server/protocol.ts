@@ -56,14 +56,14 @@ export interface ProtocolConnection {
   drop(reason: string): void;
 }
 
-/** What the server does for one connection. */
+/** The services that the server provides to one connection. */
 export interface Services {
   /** The connection's number on its port, for the log. */
   readonly id: string;
   readonly limits: Limits;
   readonly log: Log;
   readonly authenticator: Authenticator;
-  /** Told to clients. */
+  /** The version that is reported to clients. */
   readonly version: string;
   /** What clients of AMQP 0-9-1 are told the server is: libraries choose by it how they speak. */
   readonly product: string;
@@ -73,7 +73,7 @@ export interface Services {
   readonly anonymousAsGuest?: boolean | undefined;
   /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
   readonly certificateLogin?: CertificateLogin | undefined;
-  /** Only these SASL mechanisms log users in. Absent: all. */
+  /** The SASL mechanisms that may log users in; all of them if absent. */
   readonly mechanisms?: readonly string[] | undefined;
   /** Where the connection counts what it carries, until it is {@link closed}. Called once. */
   countTraffic(protocol: ProtocolName): Traffic;
@@ -99,7 +99,7 @@ export interface Services {
   ending(released: Promise<void>): void;
   /** The connection has ended its socket: it no longer counts. */
   closed(): void;
-  /** For the statistics: a refusal closed a channel or a connection. */
+  /** Records in the statistics that a refusal closed a channel or a connection. */
   refused(name: RefusalName, text?: string, facts?: Pick<Refusal, "needsProfile">): void;
 }
 

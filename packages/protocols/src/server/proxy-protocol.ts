@@ -44,7 +44,7 @@ export class TrustedProxies {
   }
 }
 
-/** What a header says, and where it ends. */
+/** The content of a PROXY header, and where the header ends. */
 export interface ProxyHeader {
   readonly length: number;
   /** The client's address and port; undefined: the balancer speaks for itself, as in its health checks. */

@@ -50,7 +50,7 @@ export interface ListenOptions {
   readonly anonymousAsGuest?: boolean | undefined;
   /** SASL EXTERNAL logs in the stored user that this part of a verified certificate names. */
   readonly certificateLogin?: CertificateLogin | undefined;
-  /** Only these SASL mechanisms log users in. Absent: all. */
+  /** The SASL mechanisms that may log users in; all of them if absent. */
   readonly mechanisms?: readonly string[] | undefined;
   readonly clusterName?: string;
   /** Changes to the limits of connections; milliseconds, octets, counts, as {@link Limits} says. */
@@ -59,7 +59,7 @@ export interface ListenOptions {
   readonly tls?: TlsOptions;
   /** Beside `tls`: clients that begin no handshake are served without it. */
   readonly tlsOptional?: boolean;
-  /** What is spoken on this port beside AMQP, with TLS and without. */
+  /** The protocols that this port serves beside AMQP, with TLS and without. */
   readonly protocols?: readonly SharedProtocol[];
   /**
    * Load balancers whose connections begin with a header of the PROXY protocol, which names the client: addresses, or
@@ -163,7 +163,7 @@ export class Server {
     return this.#registry.statistics();
   }
 
-  /** By protocol, of all ports. */
+  /** Returns the traffic of all ports, by protocol. */
   traffic(): Readonly<Record<ProtocolName, TrafficCounts>> {
     return this.#registry.traffic();
   }

@@ -18,13 +18,13 @@ export interface TlsOptions {
   readonly key: string;
   /** PEM: the CA whose client certificates are accepted. It also completes the chain of `cert`. */
   readonly ca?: string;
-  /** Only clients with a certificate that `ca` signed may connect. */
+  /** Whether only clients with a certificate that `ca` signed may connect. */
   readonly requireClientCertificate?: boolean;
   /** Clients may connect without a certificate, but one that they send must be signed by `ca`. */
   readonly requestClientCertificate?: boolean;
   /** Client certificates that are accepted whoever has signed them, as `X509Certificate.fingerprint256` names them. */
   readonly trustedFingerprints?: readonly string[];
-  /** Both by default. */
+  /** The allowed TLS versions; both by default. */
   readonly versions?: readonly ("TLSv1.2" | "TLSv1.3")[];
   /** OpenSSL's names, the preferred one first. */
   readonly ciphers?: readonly string[];

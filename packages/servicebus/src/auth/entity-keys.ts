@@ -5,7 +5,7 @@ import type { EntityRecord } from "../entities/records.ts";
 import type { EntityKey } from "./sas.ts";
 
 export class EntityKeys {
-  /** By entity, then by namespace: a token does not name its namespace, so only the signature can tell. */
+  /** The keys, by entity, then by namespace: a token does not name its namespace, so only the signature can tell. */
   readonly #keys: Map<string, Map<string, readonly EntityKey[]>> = new Map();
   /** Called after the keys of an entity have changed. */
   readonly listeners: Set<() => void> = new Set();

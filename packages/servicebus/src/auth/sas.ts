@@ -94,7 +94,7 @@ export function authorize(
   const isShared = shared !== undefined && hasSigned(shared);
   const entityKey = isShared ? undefined : entityKeys.find((each) => each.name === keyName && hasSigned(each));
   const key = isShared ? shared : (entityKey ?? (shared === UNCHECKED_KEY ? shared : undefined));
-  // Only a client that has the key learns this.
+  // Only a client that has the key learns that the namespace's name is wrong.
   if (key === undefined && shared === undefined && keys.some((each) => each.name === "*" && hasSigned(each)))
     return BAD_NAMESPACE_NAME;
   // One answer for both cases, so that key names cannot be discovered by guessing.

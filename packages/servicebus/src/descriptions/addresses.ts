@@ -1,7 +1,7 @@
 // Names of entities in addresses and in JetStream. Clients write `queue`, `/queue` or `amqps://host:port/queue`, in any
 // case.
 
-/** What an address names below an entity. */
+/** The part of an entity that an address names. */
 export type Part = "entity" | "management";
 
 export interface EntityAddress {

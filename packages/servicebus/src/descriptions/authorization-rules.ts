@@ -15,7 +15,7 @@ export interface AuthorizationRule {
   readonly secondaryKey: string;
 }
 
-/** Azure's limit. */
+/** Azure's limit on an entity's authorization rules. */
 const MAX_RULES = 12;
 
 /** @throws DescriptionError */

@@ -1,6 +1,6 @@
 // The error of every module that validates a part of an entity's description.
 
-/** What is wrong with a description, in one line. */
+/** Reports in one line what is wrong with a description. */
 export class DescriptionError extends Error {
   override readonly name: string = "DescriptionError";
   /** The entity's property that is invalid, if the error is about one. */

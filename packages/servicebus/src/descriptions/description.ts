@@ -15,10 +15,10 @@ export type Properties = Readonly<Record<string, string>>;
 /** An entity of Azure Service Bus with its properties. */
 export interface EntityDescription {
   readonly kind: EntityKind;
-  /** As it was written: `orders`, a subscription `orders/Subscriptions/invoices`. */
+  /** The path as it was written: `orders`, or `orders/Subscriptions/invoices` for a subscription. */
   readonly path: string;
   readonly properties: Properties;
-  /** A subscription's. */
+  /** The rules of a subscription. */
   readonly rules: readonly RuleDescription[];
 }
 
@@ -27,13 +27,13 @@ export type Status = "Active" | "Disabled" | "SendDisabled" | "ReceiveDisabled";
 /** The options of every kind of entity. Times are in milliseconds. */
 export interface EntityOptions {
   readonly status: Status;
-  /** For messages that have no time to live, or a longer one. Infinite: they do not expire. */
+  /** The time to live of messages that have none, or a longer one. If it is infinite, they do not expire. */
   readonly timeToLive: number;
   /** Octets of a message; infinite: as many as all entities take. */
   readonly maxMessageSize: number;
   /** Sends to a queue or topic are refused above this size. */
   readonly maxBytes: number;
-  /** For how long the ids of messages are remembered, so that none is taken twice; undefined: they are not. */
+  /** How long message ids are remembered, so that none is accepted twice; undefined without duplicate detection. */
   readonly duplicateWindow?: number;
   /** Duplicate detection then compares the partition key too. */
   readonly isPartitioned?: boolean;
@@ -41,7 +41,7 @@ export interface EntityOptions {
   readonly idleLimit: number;
 }
 
-/** What a queue or subscription does with its messages. */
+/** The options that say how a queue or subscription treats its messages. */
 export interface QueueOptions extends EntityOptions {
   readonly lockDuration: number;
   /** How often a message is delivered before it goes to the dead-letter queue. */

@@ -10,7 +10,7 @@ export interface Described {
   subscriptions(topic: string): Iterable<EntityDescription>;
 }
 
-/** Azure's limit. */
+/** Azure's limit on how often a message is forwarded. */
 export const MAX_FORWARD_HOPS = 4;
 /** All copies of a message are made at once, in memory, and circles through a topic multiply them with each hop. */
 const MAX_RETURNING_COPIES = 1_000;

@@ -71,7 +71,7 @@ export function toListed(value: PropertyValue): Value {
 export function toParameter(value: PropertyValue): Operand {
   const comparable = toComparable(value);
   const type = typeof value === "object" ? value.type : undefined;
-  // A stored rule may have a time that is none.
+  // A stored rule may have an invalid time.
   if (comparable instanceof Date) return Number.isNaN(comparable.getTime()) ? null : toOperand(toValue(comparable));
   if (type === "decimal" && Number.isFinite(comparable)) {
     const [digits = "", exponent] = Number(comparable).toExponential(14).replace(".", "").split("e");
@@ -121,7 +121,7 @@ export function toPropertyValue(value: Value): PropertyValue | undefined {
   return text && { ...text, encoded: Buffer.from(encodeValue(value)).toString("base64") };
 }
 
-/** In the nearest type that administration clients read. */
+/** Returns the operand in the nearest type that administration clients read. */
 function toTypedText(operand: Operand): TypedText | undefined {
   const comparable = comparableOf(operand);
   if (typeof comparable === "string") return { type: "string", value: comparable };

@@ -15,7 +15,8 @@ export interface MessageCounts {
 }
 
 /**
- * The same with the entity's path: `orders`, `events/Subscriptions/billing`; `run-1:orders` in the namespace of a key.
+ * Message counts with the entity's path: `orders`, `events/Subscriptions/billing`; `run-1:orders` in the namespace of a
+ * key.
  */
 export interface EntityStatus extends MessageCounts {
   readonly path: string;

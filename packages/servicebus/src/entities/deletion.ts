@@ -71,7 +71,7 @@ export async function deleteEntities(
   const ended = ending.filter((record) => !refused.has(record));
   for (const { path } of ended) listDeleted(pathOf(path), store);
   await finishDeletion(ended, records, store);
-  // Somebody has changed them meanwhile.
+  // These records were changed between their read and the write above, so their deletion starts again.
   for (const { path } of refused) await deleteEntity(pathOf(path), records, store, { verdict });
 }
 

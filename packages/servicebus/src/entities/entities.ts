@@ -26,7 +26,7 @@ import { Topic } from "./topic.ts";
 
 /** The queue, topic, subscription or dead-letter queue at an address. */
 export interface Node {
-  /** Of the entity: a dead-letter queue has those of the queue. */
+  /** The entity's settings. A dead-letter queue has the settings of its queue. */
   readonly settings: { readonly options: EntityOptions };
   readonly links: EntityLinks;
   /** Where clients send; undefined for a subscription and a dead-letter queue. */
@@ -173,12 +173,12 @@ export class Entities {
     return used.length === 0 ? undefined : Math.max(...used);
   }
 
-  /** As {@link usedAt}, but a link without traffic does not count; 0 for never. */
+  /** Like {@link usedAt}, but a link without traffic does not count; 0 for never. */
   accessedAt(path: string): number {
     return Math.max(0, ...this.#linksOf(path).map((links) => links.accessedAt));
   }
 
-  /** Those of an entity and its subscriptions, which have learned of forwarded messages. */
+  /** Returns the links of an entity and of its subscriptions, after telling them of forwarded messages. */
   #linksOf(path: string): readonly EntityLinks[] {
     return [path, ...(this.#subscriptions.get(path)?.keys() ?? [])].flatMap((each) => {
       const { links, queue } = this.#entities.get(each) ?? {};

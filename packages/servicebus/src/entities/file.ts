@@ -23,7 +23,7 @@ import {
 } from "../descriptions/rule.ts";
 import { checkValue, type Parameters, type PropertyValue } from "../descriptions/rule-values.ts";
 
-/** What the file says: topics come before their subscriptions. */
+/** The content of an entity file. Topics come before their subscriptions. */
 export interface EntityFile {
   readonly entities: readonly EntityDescription[];
   /** The name of the first namespace, which is the default one. */
@@ -34,7 +34,7 @@ export interface EntityFile {
   readonly warnings?: readonly string[];
 }
 
-/** What is wrong with the file, in one line. */
+/** Reports in one line what is wrong with an entity file. */
 export class EntityFileError extends Error {
   override readonly name: string = "EntityFileError";
 }

@@ -18,7 +18,7 @@ export interface IdleOptions {
   readonly store: Store;
   readonly verdicts: UseVerdicts;
   readonly log: Log;
-  /** The monotonic clock. */
+  /** Reads the monotonic clock. */
   readonly now: () => number;
 }
 

@@ -6,7 +6,7 @@ import { KeyedMutex } from "@amqp/util";
 export class Keepers {
   /** Orders the creation and deletion of entities on this gateway. */
   readonly changes: KeyedMutex = new KeyedMutex();
-  /** By path, each link with its connection. */
+  /** The links by path, each with its connection. */
   readonly #links: Map<string, Map<object, object>> = new Map();
 
   add(path: string, link: object, connection: object): void {

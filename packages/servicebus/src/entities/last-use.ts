@@ -24,7 +24,7 @@ export async function storeUse(
   while (messages.length > 0) await store.append(messages.splice(0, store.maxBatchMessages), { kind: "record" });
 }
 
-/** In milliseconds since the epoch; 0 if no use is stored. */
+/** Returns the entity's last use in milliseconds since the epoch; 0 if no use is stored. */
 export async function readUse(store: Store, path: string): Promise<number> {
   const stored = await store.get({ last_by_subj: `${store.root}.${tokenOf(path)}.${USED}` });
   // A write that arrived late may have replaced a newer one.

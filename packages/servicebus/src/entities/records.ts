@@ -16,7 +16,7 @@ import { compileRule, type RuleDescription } from "../descriptions/rule.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage, replacing } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 
-/** What the file of entities says of one. */
+/** One entity, as the entity file describes it. */
 export interface FileEntry {
   readonly kind: EntityKind;
   readonly properties: Properties;
@@ -114,7 +114,7 @@ export class EntityRecords implements Described {
     return [...(this.#byTopic.get(topic) ?? [])].sort().flatMap((path) => this.get(path) ?? []);
   }
 
-  /** Those that there are, by name. */
+  /** The records of the entities that are not being deleted, sorted by path. */
   get all(): readonly EntityRecord[] {
     const records = [...this.#byPath.values()].map(({ record }) => record).filter(({ isEnding }) => isEnding !== true);
     return records.sort((one, other) => compare(pathOf(one.path), pathOf(other.path)));
@@ -194,7 +194,7 @@ export class EntityRecords implements Described {
     for (;;) {
       const before = this.#byPath.get(path)?.sequence;
       const stored = await this.#store.get({ last_by_subj: this.#subjectOf(path) });
-      // Something newer may have come meanwhile.
+      // If the cached record changed during the read, the result may be outdated and is read again.
       if (this.#byPath.get(path)?.sequence !== before) continue;
       if (stored?.sequence === before) return this.#byPath.get(path)?.record;
       // A gateway would have announced the deletion first.
@@ -207,7 +207,7 @@ export class EntityRecords implements Described {
     }
   }
 
-  /** Another gateway says that the record of a path has changed; undefined: any may have. */
+  /** Reads a record again after another gateway has announced its change. Without a path, all records are read. */
   async follow(path: string | undefined): Promise<void> {
     await (path === undefined ? this.open() : this.#read(path));
   }

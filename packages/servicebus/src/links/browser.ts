@@ -28,7 +28,7 @@ export class Browser implements OutgoingLink {
     this.#connection = connection;
   }
 
-  /** Answers the attach. */
+  /** Answers the client's attach frame. */
   start(): void {
     const link = this.#link;
     const filters = readFilters(link.peer?.source?.filter, "queue");

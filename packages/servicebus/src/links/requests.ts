@@ -101,7 +101,7 @@ export class AnswerLink implements OutgoingLink {
 export interface RequestNode {
   readonly path: string;
   readonly names: AnswerNames;
-  /** Never rejects. */
+  /** Answers a request. Never rejects. */
   answer(request: Request): Promise<Answer>;
 }
 

@@ -10,13 +10,13 @@ import type { HeldMessage } from "../queue/held-message.ts";
 import { type SentMessage, toCopies, type Write } from "../sending.ts";
 import { checkTransaction, type Refusal } from "../tier.ts";
 
-/** Azure's quota. */
+/** Azure's quota of messages in one transaction. */
 const MAX_TIER_MESSAGES = 100;
 const TOO_MANY = errorOf(
   ErrorCondition.RESOURCE_LIMIT_EXCEEDED,
   `Cannot send more than ${MAX_TIER_MESSAGES} messages in a single transaction.`,
 );
-/** Azure's limit. */
+/** Azure's limit on the duration of a transaction. */
 const TRANSACTION_TIMEOUT_MS = 120_000;
 const TWO_STREAMS = "a transaction cannot cover both Service Bus entities and other queues or exchanges";
 

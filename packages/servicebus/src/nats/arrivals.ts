@@ -42,7 +42,7 @@ export class SessionArrivals {
   readonly #log: Log;
   readonly #listeners: Map<string, Set<Listener>> = new Map();
   readonly #lifetime: Lifetime = new Lifetime();
-  /** By the monotonic clock; 0 while there is no cursor. */
+  /** The time until which arrivals are followed, by the monotonic clock; 0 while there is no cursor. */
   #followUntil = 0;
 
   constructor(stream: Stream, pulls: Pulls<Delivery>, filter: string, log: Log) {

@@ -30,11 +30,11 @@ export interface NewMessage {
   readonly freedBytes?: number;
   /** See marks.ts. */
   readonly marks?: readonly NewMessage[];
-  /** Of a mark for duplicate detection: the message whose id it records. */
+  /** Set on a mark for duplicate detection: the message whose id it records. */
   readonly markOf?: Message;
   /** Shared by all copies of a message that is forwarded. Makes them anew if a target is full: see admission.ts. */
   readonly reroute?: (claimRoom: ClaimRoom) => readonly NewMessage[];
-  /** Of a scheduled message: returns the copies that it would become now. They must fit beside it. */
+  /** Set on a scheduled message: returns the copies that it would become now. They must fit beside it. */
   readonly dueCopies?: () => readonly NewMessage[];
   /**
    * Receives its sequence. Not called for a duplicate, nor if another gateway or an unanswered attempt has stored it.
@@ -92,15 +92,17 @@ export interface BatchesOptions {
 /** Messages that are stored all or none. */
 interface Unit {
   readonly messages: readonly NewMessage[];
-  /** By the monotonic clock: until then it waits for NATS. */
+  /** The time until which the unit waits for NATS, by the monotonic clock. */
   readonly deadline: number;
-  /** {@link Terms.before} */
+  /** See {@link Terms.before}. */
   readonly before: number;
   readonly kind: WriteKind;
   readonly signal: AbortSignal | undefined;
   /** Reads the unit's marks, and resolves to the messages that remain to be stored. */
   readonly withoutDuplicates: (() => Promise<readonly NewMessage[]>) | undefined;
-  /** With the sequence of the last one; undefined where a message expects another last sequence on its subject. */
+  /**
+   * Receives the sequence of the last message, or undefined if a message expects another last sequence on its subject.
+   */
   readonly resolve: (last: number | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -148,7 +150,7 @@ export class Batches {
     this.#cleanUps = [options.stream.onElected(elected), options.connection.follow({ down: () => this.#down() })];
   }
 
-  /** Only on a replicated stream is a batch repeated. */
+  /** Whether batches are repeated, which is so only on a replicated stream. */
   get isRepeated(): boolean {
     return isReplicated(this.#options.stream.space.settings);
   }
@@ -206,7 +208,8 @@ export class Batches {
   async #storeAll(): Promise<void> {
     while (this.#waiting.length > 0) {
       const storing = this.#store(this.#next());
-      // A batch that is still being admitted or repeated would be overtaken.
+      // A batch that may need admission or a repeat is awaited in full. Otherwise the next batch could be stored before
+      // it.
       await (this.#options.stream.mayDrop || this.isRepeated ? storing : atMost(BATCH_STALL_TIMEOUT_MS, storing));
     }
     this.#isStoring = false;

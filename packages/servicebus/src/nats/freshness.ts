@@ -44,7 +44,7 @@ export class Freshness {
     return this.#catchingUp;
   }
 
-  /** A change may have been missed. */
+  /** Starts to catch up, because a change may have been missed. */
   invalidate(): void {
     this.#readUnder = undefined;
     this.#invalidations++;

@@ -9,7 +9,7 @@ interface Index {
   readonly payloads: readonly (readonly [ownBytes: number, sharedBytes: number])[];
   /** Positions in the lists above. */
   readonly messages: readonly (readonly [subject: number, payload: number, ...marks: number[]])[];
-  /** Those of each message, if any has some. */
+  /** The headers of each message; absent if no message has any. */
   readonly headers?: readonly (NewMessage["headers"] | null)[];
 }
 

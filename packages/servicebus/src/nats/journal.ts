@@ -109,7 +109,7 @@ export class Journal {
         partsOf(subject, cursor).map(async (part) => (await this.#store.get({ last_by_subj: part }))?.payload ?? []),
       );
       if (cursor.stored === null) await this.#delete(subject, cursor);
-      // Otherwise another gateway has just finished.
+      // If a part is missing, another gateway has just finished the journal.
       else if (parts.every(({ length }) => length > 0))
         await this.#finish(subject, cursor, decodeJournal(Buffer.concat(parts.flat())));
     }

@@ -37,7 +37,7 @@ export class Pings {
       await this.#client.flush();
       this.#answered = Math.max(sent, this.#answered);
     } catch {
-      // Disconnected: see `up`.
+      // The connection is down: see `up`.
     }
   }
 }

@@ -1,4 +1,4 @@
-// What the stream's leader says about the other copies, which answer reads too. All sessions share a reading.
+// Reads the stream leader's report on the other copies, which answer reads too. All sessions share a reading.
 import { mayHaveDeposedLeader, type StreamLeadership, type StreamRequests } from "@amqp/jetstream/internal";
 
 /** A leader that has answered with a quorum cannot be deposed this soon. */
@@ -9,7 +9,7 @@ const MAX_SILENCE_NS = 2_000_000_000;
 export class Replication {
   readonly #stream: StreamRequests;
   #reading: Promise<StreamLeadership> | undefined;
-  /** By the monotonic clock, as are all times here. */
+  /** All times in this class are read from the monotonic clock. */
   #readAt = 0;
   /** When each follower last had all writes, if it has stayed in contact since. */
   readonly #currentAt: Map<string | undefined, number> = new Map();

@@ -54,7 +54,10 @@ export class Sizes {
     this.#store = store;
   }
 
-  /** As last measured. Includes the tokens that continue this one with `$`: subscriptions and dead-letter queues. */
+  /**
+   * Returns the token's bytes as last measured. Includes the tokens that continue this one with `$`: subscriptions and
+   * dead-letter queues.
+   */
   of(token: string): number {
     return this.#bytes.get(token) ?? 0;
   }

@@ -24,7 +24,7 @@ export type TokenState = "valid" | "doubtful" | "void";
 interface Entry {
   readonly sequence: number;
   readonly hasLease: boolean;
-  /** By the monotonic clock. */
+  /** The entry's expiry, by the monotonic clock. */
   readonly expiresAt: number;
 }
 
@@ -45,7 +45,7 @@ interface ListStore {
 export class VoidedTokens {
   readonly #store: ListStore;
   readonly #id: string = randomBytes(6).toString("hex");
-  /** By the random part of the token, in the order of their expiry. */
+  /** The entries, by the random part of the token, in the order of their expiry. */
   readonly #entries: Map<number, Entry> = new Map();
   #overflow: Overflow | undefined;
   readonly #writes: KeyedMutex = new KeyedMutex();

@@ -61,7 +61,7 @@ export interface Entity {
 }
 
 export interface Operation {
-  /** What the client's token has to allow. */
+  /** The right that the client's token must grant. */
   readonly right: Right;
   /**
    * Set if it sends or receives, which the entity's status must allow. Clients can always settle their locked messages.
@@ -130,7 +130,7 @@ export class Arguments {
     return new Arguments(lookup(this.#entries, name) ?? null);
   }
 
-  /** Sequence numbers. */
+  /** Returns an argument that is a list of sequence numbers. */
   numbers(name: string, least: number = 1): readonly number[] {
     return this.#list(name).map((value) => toNumber(value, name, least));
   }

@@ -70,7 +70,7 @@ export const cancelScheduledMessage: Operation = {
   async run(body, { target, store, enlist, signal }) {
     if (target === undefined) throw new BadArgument(NO_TARGET);
     const messages: StoredMessage[] = [];
-    // All or none.
+    // All messages are looked up first, so that either all are cancelled or none.
     for (const sequence of new Set(body.numbers("sequence-numbers", DUPLICATE_SEQUENCE))) {
       if (sequence === DUPLICATE_SEQUENCE) continue;
       const message = await findScheduled(store, target, sequence);

@@ -27,7 +27,7 @@ export interface Undeferred {
 export class Deferrals {
   readonly #store: Store;
   readonly #records: Records;
-  /** By the subject of the session. A restarted server may have lost records. */
+  /** The floors, by the subject of the session. A restarted server may have lost records. */
   readonly #floors: Map<string, { readonly sequence: number; readonly restarts: number }> = new Map();
 
   constructor(store: Store, records: Records) {

@@ -54,7 +54,7 @@ export class FreeSessions {
   #readUpTo = 0;
   /** Whether unread messages or unchecked sessions remain, so that the next poll is due at once. */
   #hasMore = false;
-  /** By the monotonic clock, as is `polledAt`. */
+  /** This time and `polledAt` are read from the monotonic clock. */
   #scannedAt = Number.NEGATIVE_INFINITY;
   #polledAt = Number.NEGATIVE_INFINITY;
   /** The time that a rescan would take again: reading pages, and checking sessions that have only deferred messages. */
@@ -137,7 +137,7 @@ export class FreeSessions {
 
   /** Whether a candidate has a receivable message. If not, it is forgotten. */
   async #check(subject: string): Promise<boolean> {
-    // Removed first, so that a poll which finds a new message meanwhile adds it again.
+    // The subject is removed before the check, so that a poll which finds a new message during the check adds it again.
     const wasLikely = this.#likely.delete(subject);
     const wasDoubtful = this.#doubtful.delete(subject);
     const wasKnown = wasLikely || wasDoubtful;

@@ -90,7 +90,7 @@ export class KeptMessages {
     void this.#watchRoom();
   }
 
-  /** For a session that has ended. Its next holder reads all of its messages again. */
+  /** Forgets the messages of a session that has ended. Its next holder reads all of its messages again. */
   forget(reader: Reader): void {
     this.#sessions.delete(reader);
   }

@@ -17,14 +17,14 @@ export interface Lock {
 
 interface Entry<Held> {
   readonly held: Held;
-  /** By the monotonic clock. */
+  /** The time at which the lock expires, by the monotonic clock. */
   deadline: number;
 }
 
 export class Locks<Held extends { readonly token: Uint8Array }> {
   #durationMs: number;
   readonly #expired: (held: Held, lateMs: number) => void;
-  /** In order of expiry, unless the duration was changed. */
+  /** The locks in order of expiry, unless the lock duration was changed. */
   readonly #entries: Map<number, Entry<Held>> = new Map<number, Entry<Held>>();
   #hasMixedDurations: boolean = false;
   #timer: NodeJS.Timeout | undefined;

@@ -14,7 +14,10 @@ import { MOVED_RECORD_TTL_MS, type Records } from "./records.ts";
 
 interface Removal {
   readonly sequence: number;
-  /** By the monotonic clock. After the deadline, or a server restart, another client may hold the message. */
+  /**
+   * The deadline uses the monotonic clock. After the deadline, or a server restart, another client may hold the
+   * message.
+   */
   readonly deadline: number;
   readonly restarts: number;
   readonly mayPurge: boolean;
@@ -22,7 +25,7 @@ interface Removal {
   readonly reject: (error: unknown) => void;
 }
 
-/** For fewer messages, single deletions are cheaper. */
+/** For fewer messages than this, single deletions are cheaper. */
 const MIN_PURGE_MESSAGES = 4;
 /**
  * A purge makes NATS recount every consumer of the stream, each at the cost of up to a block read, so it must save that

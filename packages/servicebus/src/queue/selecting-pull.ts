@@ -21,7 +21,7 @@ const MIN_POLL_INTERVAL_MS = 10;
 const MAX_POLL_INTERVAL_MS = 250;
 /** The longest wait before a missed match is tried again, as a multiple of the duration of the pass. */
 const MISSED_RETRY_FACTOR = 4;
-/** The same wait for matches that are too far back in the queue. */
+/** Like {@link MISSED_RETRY_FACTOR}, but for matches that are too far back in the queue. */
 const UNREACHED_RETRY_FACTOR = 20;
 
 type Result = "delivered" | "empty" | "lost" | "gone";
@@ -34,7 +34,7 @@ export class SelectingPull {
   /** The matches that may still be stored, by ascending sequence, each with the earliest time of the next attempt. */
   readonly #matches: Map<number, number> = new Map();
   #readUpTo = 0;
-  /** Of the messages that were read lately. */
+  /** The size of the largest message that was read lately. */
   #largestBytes = 1;
   /** The matches from this sequence on were too far back, and are not tried until that time. */
   #unreached: { readonly from: number; readonly until: number } | undefined;
@@ -198,7 +198,7 @@ export class SelectingPull {
       return result;
     } finally {
       await fetch.close();
-      // Random, because the pass of another gateway may have held them.
+      // The delay is random, because another gateway's pass may have held the missed messages.
       const retryAt = performance.now() + elapsedMs() * MISSED_RETRY_FACTOR * Math.random();
       for (const sequence of wanted) this.#matches.set(sequence, retryAt);
       // Any later, another client may hold them.

@@ -53,7 +53,7 @@ export function ttlOf(headers: MsgHdrs | undefined): number | undefined {
   return seconds === undefined ? undefined : Number(seconds) * 1_000;
 }
 
-/** As {@link isGone}, of the header's octets as the API gives them. */
+/** Like {@link isGone}, but takes the header's bytes as the API gives them. */
 export function isGoneBlock(block: string): boolean {
   return /^(?:KV-Operation: *(?:DEL|PURGE)|Nats-Marker-Reason:)/im.test(block);
 }

@@ -98,7 +98,7 @@ function toBar(moved: number, left: number): string {
 }
 
 function toPattern(text: string): RegExp {
-  // As from an unset variable. It would select every queue.
+  // An empty pattern, as from an unset variable, would select every queue.
   if (text === "") throw new InvalidArgumentError("the pattern is empty");
   try {
     return new RegExp(text);

@@ -31,7 +31,7 @@ type Env = Machine["env"];
 
 export interface ImageStart {
   readonly given: Gathered;
-  /** With the variables that name RabbitMQ's mounted files. */
+  /** The environment, with the variables that name RabbitMQ's mounted files. */
   readonly env: Env;
   /** The keys of RabbitMQ's image, if the gateway replaces it. */
   readonly rabbitMqDefaults?: ReadonlyMap<string, Given>;

@@ -20,7 +20,7 @@ export interface ManagementConfig {
   readonly url?: string;
   /** Everything is also served below this path, such as `/mq`. */
   readonly pathPrefix?: string;
-  /** Only a `Bearer` with a token logs in. */
+  /** Whether a `Bearer` token is the only way to log in. */
   readonly isTokensOnly?: boolean;
   /** The page asks for the login again after this time. */
   readonly loginTimeoutMinutes?: number;

@@ -25,7 +25,7 @@ export interface TlsConfig {
   readonly trustProvider?: TrustProvider;
   /** Without `ca`: certificates that complete the chain of `cert`. */
   readonly chain?: NamedFile | undefined;
-  /** Decrypts `key`. */
+  /** The passphrase that decrypts `key`. */
   readonly passphrase?: string | undefined;
   /** Versions, ciphers and the like. */
   readonly rules?: Omit<TlsOptions, "cert" | "key">;

@@ -3,7 +3,7 @@ import type { Keep } from "@amqp/broker";
 
 /** The values that a setting accepts. */
 export interface SettingType<T = unknown> {
-  /** Completes "use …". */
+  /** The expected form of a value. It completes the remedy "use …". */
   readonly expected: string;
   /** The JSON Schema of the value in the configuration file, where any value may also be a string. */
   readonly schema: object;

@@ -41,7 +41,7 @@ export class Failure extends Error {
   }
 }
 
-/** RFC 9110, 15.5.6. */
+/** A 405 response, as in RFC 9110, 15.5.6. */
 export class MethodNotAllowed extends Failure {
   readonly #allow: string;
 

@@ -13,7 +13,7 @@ const IDENTITY_FIELDS = ["vhost", "name", "source", "destination", "routing_key"
 /** Fields that are slow to compute, and so are added only to the items that are shown or sorted by them. */
 export interface Costly {
   readonly fields: readonly string[];
-  /** Those that are shown if the query names no columns. */
+  /** The columns that are shown if the query names no columns. */
   readonly defaults: readonly string[];
   /** Returns the same items in the same order, with these fields. */
   readonly add: (items: readonly Item[], fields: readonly string[]) => Promise<readonly Item[]>;

@@ -26,7 +26,7 @@ interface Operation<Request, Body = unknown, Options = unknown> {
   /** Describes a route that RabbitMQ lacks. */
   readonly summary?: string;
   readonly body?: v.GenericSchema<unknown, Body>;
-  /** The query parameters. */
+  /** The schema of the query parameters. */
   readonly options?: v.GenericSchema<unknown, Options>;
   /** The body of a successful answer. Without it, only GET answers with a body. */
   readonly returns?: v.GenericSchema;

@@ -14,7 +14,7 @@ import { type Answer, ok } from "./answer.ts";
 
 type Client = SignOn["clients"][number];
 
-/** Below `/api/`. */
+/** The path of the token route, relative to `/api/`. */
 export const TOKEN_PATH: string = "auth/token";
 
 const REQUIRED_FIELDS: ReadonlyMap<string, readonly string[]> = new Map([

@@ -42,7 +42,7 @@ interface Answer {
 }
 
 const PLAIN_TEXT_TYPE = "text/plain; charset=utf-8";
-/** Prometheus's text format. */
+/** The media type of Prometheus's text format. */
 const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 /** Health checks and scrapes need few connections, and other clients must not hold many. */
 const LIMITS = { connections: 100, requestTimeout: 10_000 };
@@ -85,7 +85,7 @@ export class OpsListener {
     return this.#port.number;
   }
 
-  /** Clients are served. */
+  /** Records that the gateway now serves clients. */
   serving(reporting: Reporting, hasRabbitMqNames: boolean = false): void {
     if (hasRabbitMqNames) this.#config = { ...this.#config, hasRabbitMqNames };
     this.#reporting = reporting;

@@ -11,7 +11,7 @@ import { Slices } from "@amqp/util";
 import { ofDiscards } from "./discard-metrics.ts";
 import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 
-/** What the names of the gateway's own metrics begin with. */
+/** The prefix of the names of the gateway's own metrics. */
 export const PREFIX = "amqp";
 
 type MetricType = "counter" | "gauge";

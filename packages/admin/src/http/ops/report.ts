@@ -59,7 +59,7 @@ export interface Report {
   readonly freeBytes?: number | undefined;
   /** The part of `freeBytes` that publishers cannot use. */
   readonly reserveBytes?: number | undefined;
-  /** Of the process: memory, CPU time, lag of the event loop. */
+  /** The metrics of the process: memory, CPU time and lag of the event loop. */
   readonly process: readonly object[];
 }
 
@@ -72,7 +72,7 @@ export interface VirtualHostCounts {
 
 /** One queue, or all of a virtual host together. */
 export interface QueueCounts {
-  /** Undefined: all together. */
+  /** The queue's name; undefined for the sum of all queues. */
   readonly name?: string;
   readonly count: number;
   /** How many of them cannot be counted, and are missing from `ready`. */

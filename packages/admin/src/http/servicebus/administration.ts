@@ -47,7 +47,7 @@ interface Answer {
   readonly body?: string;
 }
 
-/** An error response. */
+/** An error that carries the response to send. */
 class Refused extends Error {
   readonly answer: Answer;
 

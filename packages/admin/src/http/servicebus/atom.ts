@@ -20,7 +20,7 @@ export interface Origin {
 
 export interface Entry {
   readonly title: string;
-  /** Of the entity: `topic/Subscriptions/name`. */
+  /** The entity's path, such as `topic/Subscriptions/name`. */
   readonly path: string;
   readonly createdAt: number;
   readonly updatedAt: number;

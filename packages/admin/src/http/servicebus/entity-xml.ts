@@ -8,7 +8,7 @@ import type { Element } from "@xmldom/xmldom";
 import { authorizationRuleNode } from "./authorization-xml.ts";
 import { childrenOf, type Node, node } from "./xml.ts";
 
-/** What an entity's element is called. */
+/** The name of the XML element for each kind of entity. */
 export const DESCRIPTIONS: Readonly<Record<EntityKind, string>> = {
   queue: "QueueDescription",
   topic: "TopicDescription",
@@ -40,7 +40,9 @@ const ELEMENTS: Readonly<Record<EntityKind, readonly string[]>> = {
   ],
 };
 
-/** The same for every entity; those that a client can set are in its properties. */
+/**
+ * These properties are the same for every entity. An entity has its own values of the properties that a client can set.
+ */
 const CONSTANTS: Properties = {
   DeadLetteringOnFilterEvaluationExceptions: "true",
   EnableSubscriptionPartitioning: "false",
@@ -71,7 +73,7 @@ export function readProperties(description: Element, kind: EntityKind): Properti
 
 /** The client's view of an address: `sb://host:port/name`. */
 export interface Address {
-  /** As the client has written it, with the port. */
+  /** The host and port, as the client has written them. */
   readonly host: string;
 }
 

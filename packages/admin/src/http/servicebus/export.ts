@@ -109,7 +109,7 @@ function reader(connection: string): (path: string) => Promise<readonly Entry[] 
     try {
       const response = await fetch(url, { headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
       text = await response.text();
-      // The entity whose list it is was deleted meanwhile.
+      // The entity that owns this list was deleted during the export.
       if (response.status === 404 && !path.startsWith("$")) return undefined;
       if (!response.ok) throw new Error(`${response.status} ${textOf(childOf(readXml(text), "Detail")) ?? ""}`);
     } catch (error) {

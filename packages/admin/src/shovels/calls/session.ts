@@ -1,4 +1,4 @@
-/** What both directions of calls use while a shovel's ends are open. */
+/** The parts that both directions of calls use while a shovel's ends are open. */
 
 import type { LocalEndpoint } from "../endpoint.ts";
 import type { CallContent } from "./content.ts";
@@ -18,7 +18,7 @@ export interface CallSession {
   unanswered(message: { readonly hasReplyAddress: boolean }): void;
   /** The destination takes no calls at this moment. */
   blocked(reason: string): void;
-  /** Ends the session. */
+  /** Ends the session because of the error. */
   lost(error: Error): void;
 }
 

@@ -20,7 +20,7 @@ export class CallsToService implements Calls {
   readonly #session: CallSession;
   readonly #queue: string;
   readonly #stopping: AbortController = new AbortController();
-  /** Only if the routing key chooses among several services. */
+  /** The waiting requests; set only if the routing key chooses among several services. */
   readonly #waiting: WaitingRequests | undefined;
   #pending = 0;
 

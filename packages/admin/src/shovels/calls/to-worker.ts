@@ -24,7 +24,7 @@ interface PendingCall extends Caller {
 
 export class CallsToWorker implements Calls {
   readonly #session: CallSession;
-  /** By a random id, which is the correlation id if answers come through a reply queue. */
+  /** The pending calls, by a random id, which is the correlation id if answers come through a reply queue. */
   readonly #pending: Map<string, PendingCall> = new Map();
   #unsubscribe: (() => Promise<void>) | undefined;
 

@@ -23,7 +23,7 @@ type Closed = Interval & { readonly until: number };
 export class Rebinds {
   readonly #context: LeaderContext;
   readonly #running: Set<string> = new Set();
-  /** By queue and binding: the end of the last interval that was examined. */
+  /** The end of the last interval that was examined, by queue and binding. */
   readonly #examined: Map<string, Map<string, number>> = new Map();
 
   constructor(context: LeaderContext) {

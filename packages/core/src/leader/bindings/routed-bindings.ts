@@ -19,7 +19,8 @@ export async function addRouted(
     if (present !== undefined && (await topology.removeRouted(present)) === "conflict") return "conflict";
     return await topology.createRouted(record);
   });
-  // The deletion of an end may have finished without seeing the record.
+  // The binding's source or destination may have been deleted before the record was written. That deletion did not see
+  // the record, so it is removed here.
   const written = topology.routed.find(place);
   if (written !== undefined && !topology.isActive(written)) await removeRouted(context, [written]);
 }

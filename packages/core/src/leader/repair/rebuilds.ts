@@ -52,7 +52,7 @@ export class Rebuilds {
     }
   }
 
-  /** For a client that waits. */
+  /** Queues a check of the queue's consumer for a waiting client, and resolves when the check is done. */
   request(name: string): Promise<void> {
     if (this.#idle.delete(name)) this.#used.add(name);
     return this.#checks.get(name)?.promise ?? this.#enqueue(name, this.#used);

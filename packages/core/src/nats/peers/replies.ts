@@ -19,7 +19,7 @@ export class NatsReplies implements ReplyTransport {
   readonly #connection: NatsConnection;
   readonly #prefix: string;
 
-  /** As `NatsRpc`. No gateway or organisation has a `$` in its name. */
+  /** The subjects begin like those of `NatsRpc`. No gateway or organisation has a `$` in its name. */
   constructor(connection: NatsConnection, bucket: string, within = "") {
     this.#connection = connection;
     this.#prefix = `_AMQP.${bucket}.${within}$reply.`;

@@ -89,7 +89,7 @@ export class NatsRpc implements GatewayRpc {
 
   send(gateway: string, frame: Uint8Array): void {
     if (this.#delivering.isClosed() || this.#delivering.isDraining()) return;
-    // In one socket write with the acknowledgements and pulls of this turn.
+    // The frame shares one socket write with the acknowledgements and pulls of this turn.
     sharedBy(this.#delivering).wire.publish(`${this.#prefix}${FRAMES}.${gateway}`, "", frame);
   }
 

@@ -20,7 +20,7 @@ export function deploymentStreams(
   return listStreams(requests).then((all) => ownOf(deployment, all));
 }
 
-/** As {@link deploymentStreams}, with a function that requests a page of the list of streams. */
+/** Like {@link deploymentStreams}, but takes a function that requests a page of the list of streams. */
 export function listDeploymentStreams<Info extends { readonly config: { readonly name: string } }>(
   deployment: { readonly stream: string; readonly bucket: string },
   readPage: (offset: number) => Promise<StreamList<Info>>,

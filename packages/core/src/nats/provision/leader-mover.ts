@@ -31,7 +31,7 @@ export class LeaderMover {
   readonly #limiter: Limiter = new Limiter(MAX_CONCURRENT_STREAMS);
   /** The time of each recent election, by the name of the stream or consumer. */
   readonly #electedAt: Map<string, number> = new Map();
-  /** By stream: the consumers that need no request until their next election. */
+  /** The consumers that need no request until their next election, by stream. */
   readonly #moved: Map<string, Set<string>> = new Map();
   readonly #busyStreams: Set<string> = new Set();
 

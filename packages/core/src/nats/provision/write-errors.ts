@@ -5,7 +5,7 @@ import { forEachConcurrently } from "@amqp/util";
 import type { StoredStream } from "./storage-report.ts";
 
 const MAX_CONCURRENT_REQUESTS = 32;
-/** For all streams together, because a health report waits for them. */
+/** This timeout covers all streams together, because a health report waits for them. */
 const TIMEOUT_MS = 2_000;
 
 /** Resolves to NATS's error for each of these streams that has one, by name. Never rejects. */

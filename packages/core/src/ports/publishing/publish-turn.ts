@@ -4,7 +4,7 @@
  * still.
  */
 const TURN_BYTES: number = 64 * 1024;
-/** So that a turn has a limited number of empty messages. */
+/** Each message counts this much beyond its size, which limits the number of empty messages in a turn. */
 const MESSAGE_OVERHEAD_BYTES = 64;
 
 export class PublishTurn {

@@ -19,14 +19,14 @@ export interface Checkpoint {
   readonly failures: ReadonlyMap<number, number>;
 }
 
-/** What the owner of a queue without a consumer knows, in the terms of a consumer's state. */
+/** The position of a queue without a consumer, as its owner knows it, in the fields of a consumer's state. */
 export interface ReaderPosition
   extends Pick<
     ConsumerState,
     "queue" | "queueId" | "ackFloor" | "delivered" | "ackPending" | "pending" | "settledAbove"
   > {
   readonly root: string;
-  /** Otherwise `pending` lacks the latest messages. */
+  /** Whether `pending` includes the latest messages. */
   readonly isCounted: boolean;
 }
 

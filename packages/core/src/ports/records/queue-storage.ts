@@ -27,7 +27,10 @@ export type QueueStorage =
    * broker.
    */
   | Stored<"memory", string | undefined>
-  /** In the queue's owner, which gets the messages from its gateway's reader. Only an exclusive queue has no epoch. */
+  /**
+   * The state is in the queue's owner, which gets the messages from its gateway's reader. Only an exclusive queue has
+   * no epoch.
+   */
   | Stored<"reader", string | undefined>;
 
 export type StorageKind = QueueStorage["kind"];

@@ -13,7 +13,7 @@ export class ReplicatedQueues {
   readonly #limit: number | undefined;
   /** The bucket keys of queues, and the record subjects of entities. */
   readonly #existing: Set<string> = new Set();
-  /** Those that are being created, until they exist. A record can arrive long before its write is answered. */
+  /** The queues that are being created, until they exist. A record can arrive long before its write is answered. */
   readonly #reserved: Set<string> = new Set();
 
   constructor(limit: number | undefined) {

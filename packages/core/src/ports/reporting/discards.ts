@@ -16,7 +16,7 @@ export type DiscardReason =
   | "invalid_subject"
   | "no_reply_to";
 
-/** What became of the message. It still exists only if it was `dead_lettered`. */
+/** The fate of a discarded message. The message still exists only if it was `dead_lettered`. */
 export type DiscardOutcome =
   | "dropped"
   | "dead_lettered"
@@ -59,7 +59,7 @@ export interface DiscardedMessage extends MessageIdentity {
 /** A discard as it happens. The name of a queue or an exchange is its subject token. */
 export interface Discard extends DiscardPlace {
   readonly reason: DiscardReason;
-  /** `dropped` if absent. */
+  /** The default is `dropped`. */
   readonly outcome?: DiscardOutcome | undefined;
   /** 1 if absent; null if the number is unknown. */
   readonly messages?: number | null;

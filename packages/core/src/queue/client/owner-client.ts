@@ -31,7 +31,7 @@ type Answer<O extends Operation> = Awaited<ReturnType<OwnerOperations[O]>>;
 export interface OwnerListener {
   /** Whether the gateway has consumers, deliveries or a reservation. */
   readonly isBusy: boolean;
-  /** A session begins. */
+  /** Called when a session begins. Returns the session's join event. */
   join(): JoinEvent;
   /** The session has ended. */
   left(): void;
@@ -68,7 +68,7 @@ export class OwnerClient {
   readonly #requests: Map<number, Pending> = new Map();
   #session: OpenSession | undefined;
   #outbox: GatewayEvent[] = [];
-  /** Set while settlements are sent in slices: the requests that must not overtake them. */
+  /** The requests that wait while settlements are sent in slices, so that they arrive after those settlements. */
   #heldBack: GatewayEvent[] | undefined;
   #isScheduled: boolean = false;
   #isJoining: boolean = false;
@@ -79,7 +79,7 @@ export class OwnerClient {
   #ping: { readonly id: number; readonly changes: number } | undefined;
   #silentTicks = 0;
   #attempts = 0;
-  /** By the monotonic clock: since when requests have waited without a word from an owner. */
+  /** The time since which requests have waited without a word from an owner, by the monotonic clock. */
   #heardAt = 0;
   #failure: unknown;
 
@@ -270,7 +270,7 @@ export class OwnerClient {
     this.#requests.clear();
   }
 
-  /** So that the owner has the present credit before the next event. */
+  /** Flushes the credit, so that the owner has the present value before the next event. */
   #flushCredit(): void {
     if (this.#session !== undefined) this.#listener.flushing();
   }

@@ -14,7 +14,7 @@ export class LocalSubscription implements CreditWaiter {
   /** See {@link CreditEvent}. */
   generation: number = 0;
   received: number = 0;
-  /** It is the single active consumer. */
+  /** Whether this subscription is the single active consumer. */
   isActive: boolean = false;
   readonly #credits: readonly Credit[];
   readonly #woken: (subscription: LocalSubscription) => void;
@@ -23,7 +23,7 @@ export class LocalSubscription implements CreditWaiter {
   #creditedAt: number | undefined;
   #reported: Pick<CreditEvent, "generation" | "isPaced"> & { readonly allowed: number; readonly hasEnded: boolean } =
     NOTHING_REPORTED;
-  /** As of the latest `#hasChanged`. */
+  /** The capacity at the latest call of `#hasChanged`. */
   #capacity = 0;
   #isPaced: boolean = false;
   /** One of its credits has ended. */

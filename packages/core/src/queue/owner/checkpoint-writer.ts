@@ -34,7 +34,7 @@ export class CheckpointWriter {
     this.#level = level;
   }
 
-  /** To be called after each step of the state. */
+  /** Must be called after each step of the queue's state. */
   changed(): void {
     const { epoch, changes, stored } = this.#level.progress;
     if (this.#isDue || this.#latest !== undefined || changes === stored.changes || epoch === undefined) return;

@@ -8,7 +8,7 @@ import type { LevelStorage } from "./storage.ts";
 
 /** The messages that are read by sequence at once. More are worth a cursor. */
 const BATCH_MESSAGES = 32;
-/** With more of the stream's sequences for each entry, a cursor would pass or bring too many other messages. */
+/** If the entries lie further apart in the stream than this, a cursor would pass or bring too many other messages. */
 const MAX_CURSOR_SPACING = 16;
 const RETRY_DELAY_MS = 250;
 

@@ -1,4 +1,4 @@
-/** What the parts of an owner share. */
+/** The state and services that the parts of an owner share. */
 import type { Conditions } from "../clock.ts";
 import type { QueueContext } from "../queue-context.ts";
 import type { RecentAcks } from "../state/recent-acks.ts";

@@ -71,11 +71,11 @@ export interface LevelStorage {
   readonly isDormant: boolean;
   /** Rises with each reason for a takeover. */
   readonly faults: number;
-  /** It has read what the previous owner left. */
+  /** Whether the storage has read the state that the previous owner left. */
   readonly hasInherited: boolean;
-  /** By the monotonic clock: since when it has waited for the leader to repair it. */
+  /** The time since which the storage has waited for the leader to repair it, by the monotonic clock. */
   readonly missingSince: number | undefined;
-  /** By the monotonic clock: when a takeover last got further than its earlier attempts. */
+  /** The time when a takeover last got further than its earlier attempts, by the monotonic clock. */
   readonly advancedAt?: number;
   /** How far it has read, for `Handover.levels`. */
   readonly mark: number | undefined;

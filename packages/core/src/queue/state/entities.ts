@@ -28,7 +28,7 @@ export class Entry {
   /** When it was stored, in milliseconds since the epoch, and its own time to live. */
   time: number = 0;
   lifetimeMs: number | undefined;
-  /** A client may have received it, not counting its present holder. */
+  /** Whether a client other than the present holder may have received the message. */
   isSeen: boolean = false;
   /** It was on its way to a gateway, and came back. */
   isReturned: boolean = false;
@@ -69,15 +69,15 @@ export class Entry {
   }
 }
 
-/** What a level knows of its JetStream consumer. A level on the reader keeps the initial values. */
+/** A level's knowledge of its JetStream consumer. A level on the reader keeps the initial values. */
 export class LevelConsumer {
   /** How many messages JetStream counted as unacknowledged, and did not deliver to the latest takeover. */
   undeliverable: number = 0;
-  /** Those messages lie at or below this sequence, and have no entries. */
+  /** The undeliverable messages lie at or below this sequence, and have no entries. */
   unknownUpTo: number = 0;
   /** A rebuilt consumer delivers settled messages up to this sequence again. */
   replaysUpTo: number = 0;
-  /** Those of them that the latest takeover has left above the position, ascending. */
+  /** The repeated messages that the latest takeover has left above the position, ascending. */
   repeats: readonly number[] = [];
   /** See `ConsumerState.created`, as the latest takeover has found it. */
   created: string | undefined;

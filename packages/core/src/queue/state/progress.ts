@@ -100,7 +100,9 @@ export class Progress {
     return unknown.length > 0;
   }
 
-  /** In that range, exactly these messages are unsettled. Outside it, the checkpoint stays as it was. */
+  /**
+   * Records that exactly these messages are unsettled in the range. Outside the range, the checkpoint stays as it was.
+   */
   reach([start, position]: Range, unsettled: Unsettled[], seenUpTo: number): void {
     if (this.#settledSingly.length > 0) this.learn({});
     const before = this.checkpoint;

@@ -80,7 +80,7 @@ export class Turns<T extends Member> {
   /** The highest priority first; nearly always there is one. */
   #rings: RoundRobin<T>[] = [];
 
-  /** What all members want together. If that is `enough`, further members are not asked. */
+  /** Returns the total that the members want. Once the total reaches `enough`, further members are not asked. */
   wanted(enough: number): number {
     let wanted = 0;
     for (const ring of this.#rings) wanted += ring.wanted(enough - wanted);

@@ -13,7 +13,7 @@ import type { RecentAcks } from "./recent-acks.ts";
 
 /** Above this size, a queue keeps only the sequences of further messages, and reads them again when they are due. */
 const MAX_CACHED_BYTES: number = 32 * 1024 * 1024;
-/** The same for all queues of a process together, apart from a minimum for each that keeps it flowing. */
+/** The cache limit for all queues of a process together. Each queue also has a minimum that keeps it flowing. */
 const MAX_SHARED_BYTES: number = 256 * 1024 * 1024;
 const MIN_CACHED_BYTES: number = 1024 * 1024;
 /** Above this size, the oldest amended properties are forgotten. */
@@ -115,7 +115,7 @@ export class UnsettledMap {
     this.hasEvicted = true;
   }
 
-  /** From now on, the cached bytes count there instead. */
+  /** Moves the count of this map's cached bytes to `shared`. */
   share(shared: SharedCache | undefined): void {
     this.#addShared(-this.#cachedBytes);
     this.#shared = shared;

@@ -20,7 +20,7 @@ export interface AckingChannel {
 }
 
 export interface AckTimeoutOptions {
-  /** 0: none. */
+  /** The default timeout; 0 for none. */
   readonly defaultMs: number;
   /** Absent where queues and consumers have no timeouts of their own. */
   readonly ofQueue?: ((queue: string) => number | undefined) | undefined;

@@ -52,7 +52,7 @@ export class CommandQueue<C> {
     this.#listener = listener;
   }
 
-  /** Commands that wait. */
+  /** The number of waiting commands. */
   get length(): number {
     return this.#waiting.length - this.#first;
   }

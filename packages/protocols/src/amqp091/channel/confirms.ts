@@ -70,7 +70,7 @@ export class Confirms implements PublishSink {
     return this.#next++;
   }
 
-  /** PublishSink: JetStream answered. */
+  /** Implements `PublishSink`: takes JetStream's answer to a publish. */
   published(number: number, outcome: PublishOutcome, subject = ""): void {
     if (number < this.#base) return; // given up before
     if (outcome === "denied") {

@@ -41,7 +41,7 @@ export interface ConsumerOptions extends Pick<ConsumerReport, "arguments"> {
   readonly queue: string;
   readonly acknowledge: boolean;
   readonly exclusive: boolean;
-  /** Of this consumer; 0 = unlimited. */
+  /** The prefetch of this consumer; 0 means unlimited. */
   readonly prefetchCount: number;
   /** Its own time limit for acknowledgements. */
   readonly timeoutMs?: number | undefined;

@@ -21,7 +21,7 @@ export class Prefetch {
     this.#align();
   }
 
-  /** As it was set: 0 = unlimited. */
+  /** The prefetch count as it was set; 0 means unlimited. */
   get count(): number {
     return this.#limit === UNLIMITED ? 0 : this.#limit;
   }

@@ -19,7 +19,7 @@ import {
   toOperand,
 } from "./filters.ts";
 
-/** What a link on a stream queue offers. */
+/** The capabilities that a link on a stream queue offers. */
 export const FILTER_CAPABILITIES: string[] = ["AMQP_FILTEX_PROP_V1_0", "AMQP_FILTEX_SQL_V1_0"];
 const MAX_FILTER_FIELDS = 16;
 

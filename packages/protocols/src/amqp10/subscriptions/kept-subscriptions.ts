@@ -8,7 +8,7 @@ export interface KeptSubscription {
   readonly queue: string;
   /** What the subscription is for: a link that wants something else gets another one. */
   readonly description: string;
-  /** Gives it up. */
+  /** Gives the subscription up. */
   release(): void;
 }
 

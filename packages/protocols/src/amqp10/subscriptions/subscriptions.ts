@@ -9,7 +9,7 @@
 import { createHash } from "node:crypto";
 import { TerminusExpiryPolicy } from "@amqp/codec10";
 
-/** What a receiving link asks for. */
+/** The subscription that a receiving link asks for. */
 export interface SubscriptionRequest {
   readonly container: string;
   readonly link: string;
@@ -31,14 +31,14 @@ export interface Terms {
 
 /** Who may have a subscription, and for how long. */
 export interface Identity {
-  /** Undefined: any container. */
+  /** The container id; undefined stands for any container. */
   readonly container: string | undefined;
   readonly name: string;
   readonly isDurable: boolean;
 }
 
 export interface Subscription extends Identity, Terms {
-  /** Any number of links may have it; otherwise one. */
+  /** Whether any number of links may use the subscription. Otherwise only one may. */
   readonly isShared: boolean;
 }
 

@@ -46,7 +46,7 @@ export class Coordinator implements IncomingLink {
     this.#connection = connection;
   }
 
-  /** Answers the attach. */
+  /** Answers the client's attach frame. */
   start(): void {
     this.#link.context = this;
     this.#link.accept({ target: { type: "coordinator", capabilities: CAPABILITIES } });

@@ -35,9 +35,9 @@ export interface OAuthOptions {
   /** A token only names a stored user, whose tags and rights apply instead of its scopes. */
   readonly hasStoredRights?: boolean | undefined;
   readonly algorithms?: readonly string[] | undefined;
-  /** True by default. */
+  /** Whether the audience is verified; true by default. */
   readonly verifiesAudience?: boolean | undefined;
-  /** By default the resource server's id and a dot. */
+  /** The default is the resource server's id and a dot. */
   readonly scopePrefix?: string | undefined;
   /** Further claims with scopes, as paths such as `realm_access.roles`. */
   readonly scopeClaims?: readonly string[] | undefined;

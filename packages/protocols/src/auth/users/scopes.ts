@@ -6,7 +6,7 @@
 import { unescape as unescapeQuery } from "node:querystring";
 import { Cache } from "@amqp/util";
 
-/** What a bearer may do. */
+/** The rights of a token's bearer. */
 export interface Scopes {
   /** Whether any scope names the virtual host. */
   admit(vhost: string): boolean;

@@ -17,7 +17,7 @@ export class Growth {
   /** The messages that the backlog gains each second, while it has the symptom. */
   perSecond: number = 0;
   readonly #periods: Periods;
-  /** Since the queue was last empty, the oldest first. */
+  /** The samples since the queue was last empty, oldest first. */
   #samples: Sample[] = [];
   #since: number | undefined;
 

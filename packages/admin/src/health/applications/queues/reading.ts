@@ -26,7 +26,7 @@ export type Role = "work" | "parking" | "buffer" | "temporary";
 
 /** The totals are sums over the running gateways, so they fall when one stops. */
 export interface Reading {
-  /** In milliseconds, by the monotonic clock. */
+  /** The time of the reading in milliseconds, by the monotonic clock. */
   readonly at: number;
   readonly ready: number;
   readonly unacked: number;

@@ -11,7 +11,7 @@ const BUSY_MESSAGES = 1_000;
 const MIN_LEAKED = 10;
 
 interface Followed extends Holder {
-  /** Since when it has had work, and finished none. */
+  /** The time since which the holder has had work and finished none. */
   readonly silentSince: number;
   /** Since when it has had the same oldest delivery, and how many it had passed over a period later. */
   readonly oldestSince: number;

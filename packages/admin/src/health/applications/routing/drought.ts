@@ -1,6 +1,6 @@
 /** Notices that an exchange or a topic which used to deliver now drops everything. */
 
-/** By its earlier share, it should have delivered this many of the dropped messages. */
+/** The number of dropped messages that the exchange or topic should have delivered, judging by its earlier share. */
 const MIN_EXPECTED = 10;
 
 export class Drought {

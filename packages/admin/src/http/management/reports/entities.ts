@@ -47,7 +47,7 @@ export function toReading({ path: name, active, deadLetter }: ExploredEntity, us
   return { name, ready: active, unacked: deadLetter, counters };
 }
 
-/** Also records the entities in the history. */
+/** Describes the entities, and also records them in the history. */
 export async function describeEntities(
   entities: readonly ExploredEntity[],
   explorer: ServiceBusExplorer,

@@ -53,7 +53,7 @@ export async function showExchange(session: Session, vhost: string, name: string
 export interface BindingFilter {
   readonly exchange?: string;
   readonly queue?: string;
-  /** A destination exchange. */
+  /** The name of the destination exchange. */
   readonly destination?: string;
 }
 
@@ -109,7 +109,7 @@ export function toListedKey(given: string): string {
 
 /** Stored arguments are sorted, so the key must not depend on the order in a request. */
 function sortKeys(_: string, value: unknown): unknown {
-  // As stored arguments are reported.
+  // The keys are sorted, as they are in the reports of stored arguments.
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));

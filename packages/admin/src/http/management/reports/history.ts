@@ -14,7 +14,7 @@ export interface Sample {
   readonly rates?: Counts | undefined;
 }
 
-/** By the names of RabbitMQ's `message_stats`. */
+/** Message counts, under the names of RabbitMQ's `message_stats`. */
 export type Counts = Readonly<Record<(typeof NAMES)[number], number>>;
 
 export type Reading = Pick<QueueReport, "name" | "ready" | "unacked" | "counters" | "waitingDeadLetters">;

@@ -41,7 +41,7 @@ export function ownNode(names: NodeNames): string {
 
 /** The node names of a virtual host's gateways. */
 export interface VhostNodes {
-  /** The topology leader. */
+  /** The gateway that leads the topology. */
   readonly leader: string | undefined;
   readonly byId: ReadonlyMap<string | undefined, string>;
 }

@@ -32,7 +32,7 @@ export class Rates {
     return Object.fromEntries(changes.map(([name, rate]) => [name, Math.max(0, rate)]));
   }
 
-  /** As {@link of}, for numbers that can fall, such as the lengths of queues. */
+  /** Like {@link of}, but for numbers that can fall, such as the lengths of queues. */
   ofLevels(of: string, counts: Counts, now: number = performance.now()): Counts {
     const samples = this.#samples.get(of) ?? [];
     // Keep the newest sample outside the window as the baseline.

@@ -58,7 +58,7 @@ export class Sampler {
     return watched.history;
   }
 
-  /** For a deleted virtual host. */
+  /** Drops the samples of a deleted virtual host. */
   forget(vhost: string): void {
     this.#watched.delete(vhost);
     this.totals.forget(vhost);

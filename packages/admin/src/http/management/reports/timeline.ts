@@ -35,7 +35,7 @@ export class Timeline {
     this.#cells = new Float32Array(INITIAL_ROWS * this.#width);
   }
 
-  /** In ascending order of time. */
+  /** Adds a row. Rows are expected in ascending order of time. */
   add([time, ...values]: Row): void {
     const { exactRows, stepMs, keptMs } = this.#shape;
     // The clock was set back.

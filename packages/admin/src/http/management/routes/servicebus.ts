@@ -20,7 +20,7 @@ const denial: Access["denial"] = ({ session, peer }, { broker }) =>
   session.record === undefined && broker.serviceBus?.isOpenTo(peer) === false
     ? "Service Bus is protected by keys: set AMQP_USER, and log in as that user"
     : undefined;
-/** For routes that read no message and change nothing. */
+/** The access rule for routes that read no message and change nothing. */
 export const SERVICE_BUS_MONITOR: Access = { ...MONITOR, denial };
 export const SERVICE_BUS_ADMIN: Access = { ...ADMIN, denial };
 

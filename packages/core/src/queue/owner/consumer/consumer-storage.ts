@@ -70,7 +70,7 @@ export class ConsumerStorage implements LevelStorage {
   hasInherited: boolean = false;
   /** When `Level.pending` was announced, by the monotonic clock. */
   pendingAt: number = Number.NEGATIVE_INFINITY;
-  /** By the monotonic clock: since when the consumer is missing. */
+  /** The time since which the consumer has been missing, by the monotonic clock. */
   missingSince: number | undefined;
   advancedAt: number = Number.NEGATIVE_INFINITY;
   /** The most steps of any attempt since the last complete takeover. */
@@ -348,7 +348,7 @@ export class ConsumerStorage implements LevelStorage {
   async #sync(): Promise<void> {
     const { level } = this;
     this.#isSyncing = true;
-    // Not within the arrival that revealed a gap.
+    // Yields first, so that the sync does not run inside the arrival that revealed a gap.
     await undefined;
     await this.pause();
     // A reconnect calls `resync` again.

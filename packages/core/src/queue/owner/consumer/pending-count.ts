@@ -68,7 +68,7 @@ export class PendingCount {
     this.#topology = topology;
   }
 
-  /** The bindings changed, or JetStream may have lost state. */
+  /** Discards the count. Called when the bindings have changed, or when JetStream may have lost state. */
   forget(): void {
     this.#tally = undefined;
     this.#latest = undefined;
