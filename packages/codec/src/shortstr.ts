@@ -11,7 +11,7 @@ export function truncateShortstr(text: string, max: number = SHORTSTR_MAX): stri
   const octets = Buffer.from(text);
   if (octets.length <= max) return text;
   let end = max;
-  while (end > 0 && ((octets[end] as number) & 0xc0) === 0x80) end--; // inside a character: its first octet is left of it
+  while (end > 0 && ((octets[end] as number) & 0xc0) === 0x80) end--; // back up to the first octet of a character
   return octets.toString("utf8", 0, end);
 }
 

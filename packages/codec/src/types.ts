@@ -3,7 +3,7 @@
 import type { METHODS, Sender, WireType } from "./methods.ts";
 import type { FieldTable } from "./table.ts";
 
-/** What each wire type is once decoded. 64-bit integers are exact: `longlong` and `timestamp` are bigint. */
+/** The decoded type of each wire type. 64-bit integers are exact: `longlong` and `timestamp` are bigint. */
 export interface DecodedTypes extends Record<WireType, unknown> {
   readonly bit: boolean;
   readonly octet: number;

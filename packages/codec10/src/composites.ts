@@ -4,7 +4,7 @@ import type { CompositeName, DESCRIBED, FieldRow, PROVIDERS, Provided } from "./
 import type { Entries, Value } from "./values.ts";
 
 /**
- * What a message-id or correlation-id may be (AMQP 3.2.11 to 3.2.14), and the signed integers that some clients send.
+ * The types of a message-id or correlation-id (AMQP 3.2.11 to 3.2.14), and the signed integers that some clients send.
  */
 export type MessageId =
   | string
@@ -38,7 +38,7 @@ export interface FieldContent {
   outcome: Outcome;
 }
 
-/** What a field of each type takes when it is written: composites without the fields that are null. */
+/** The input that a field of each type takes when it is written: composites without the fields that are null. */
 export interface FieldInput extends Omit<FieldContent, "error" | "source" | "target" | "delivery-state" | "outcome"> {
   error: FieldsOf<"error">;
   source: FieldsOf<"source">;

@@ -326,7 +326,7 @@ export class Reader {
     }
   }
 
-  /** What follows the format code, as {@link Content} has it for the code's type. */
+  /** Reads the content that follows the format code, as {@link Content} has it for the code's type. */
   #content(code: number): unknown {
     const octets = this.octets;
     switch (code) {

@@ -13,7 +13,10 @@ export interface ArrayContent {
   readonly octets: Uint8Array;
 }
 
-/** What a value of each primitive type holds. 64-bit integers are bigint; a timestamp is in milliseconds since 1970. */
+/**
+ * The content that a value of each primitive type holds. 64-bit integers are bigint; a timestamp is in milliseconds
+ * since 1970.
+ */
 export interface Content {
   null: null;
   boolean: boolean;

@@ -37,7 +37,8 @@ export class Outbox {
   }
 
   /**
-   * For transfers, flows, dispositions and raw octets. Reading this property wakes the host, so the caller must write.
+   * The writer for transfers, flows, dispositions and raw octets. Reading this property wakes the host, so the caller
+   * must write.
    */
   get writer(): FrameWriter {
     this.#wakeHost();

@@ -11,7 +11,7 @@ import { compare, compute, convert, join, negate } from "./values.ts";
 export type Lookup = (name: string, scope: Scope) => unknown;
 
 /**
- * What an action does to one property: `value` is the new one, `null` for NULL, `undefined` where it is removed. The
+ * An action's change to one property: `value` is the new one, `null` for NULL, `undefined` where it is removed. The
  * name is as the action writes it; the message may have the property in another case.
  */
 export interface Change {

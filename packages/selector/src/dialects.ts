@@ -11,7 +11,10 @@ export interface Dialect {
   readonly keywords: ReadonlySet<string>;
   /** A name without delimiters. */
   readonly name: RegExp;
-  /** What may stand around any other name: the opening character, and the closing one, which is doubled inside. */
+  /**
+   * The delimiters that may stand around any other name: the opening character, and the closing one, which is doubled
+   * inside.
+   */
   readonly delimiters: ReadonlyMap<string, string>;
   /** Double quotes enclose strings too, and `0x…` is a string of these characters in upper case. */
   readonly amqpLiterals?: true;
@@ -21,7 +24,10 @@ export interface Dialect {
   readonly functions: ReadonlySet<string>;
   /** Names with @ before them stand for values that come with the text. */
   readonly parameters: boolean;
-  /** What `sys.` reaches, by name in lower case. Without it there are no scopes, and names are case-sensitive. */
+  /**
+   * The properties that `sys.` reaches, by name in lower case. Without it there are no scopes, and names are
+   * case-sensitive.
+   */
   readonly systemProperties: ReadonlyMap<string, SystemProperty> | undefined;
   /** NULL is a value, not just a part of IS NULL. */
   readonly nullLiteral: boolean;

@@ -72,7 +72,7 @@ export function compileAction(
 export interface RuleOptions {
   /** The values of names like `@least`, by these names. */
   readonly parameters?: Readonly<Record<string, Operand>>;
-  /** Also accepts the texts that Azure refuses and {@link compileFilter} or {@link compileAction} accepts. */
+  /** Whether to accept also the texts that Azure refuses and {@link compileFilter} or {@link compileAction} accepts. */
   readonly isLenient?: boolean;
 }
 

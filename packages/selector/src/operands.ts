@@ -116,7 +116,7 @@ function checked(type: string, value: bigint, failure: string): NonNullable<Oper
   return type === "long" ? value : { type, value };
 }
 
-/** As .NET's `Convert.ChangeType`, which also parses strings here. @throws EvaluationError */
+/** Converts like .NET's `Convert.ChangeType`, which also parses strings here. @throws EvaluationError */
 export function convertOperand(operand: NonNullable<Operand>, type: string): NonNullable<Operand> {
   const from = typeOf(operand);
   if (from === type) return operand;

@@ -165,7 +165,8 @@ class Parser {
   }
 
   /**
-   * What IN and LIKE take on their right side: "string-literal" (Jakarta 3.8.1.1), or any expression (filter syntax).
+   * Parses the operand that IN and LIKE take on their right side: "string-literal" (Jakarta 3.8.1.1), or any expression
+   * (filter syntax).
    */
   #operand(): Expression {
     const start = this.#next;

@@ -1,7 +1,6 @@
 /**
- * What the operators do with values, in the terms of SQL's three-valued logic: `undefined` is unknown. Exact numbers
- * are bigint, approximate ones number; a Date is its milliseconds. Any other value of a message exists, but equals
- * nothing.
+ * Applies the operators to values, in the terms of SQL's three-valued logic: `undefined` is unknown. Exact numbers are
+ * bigint, approximate ones number; a Date is its milliseconds. Any other value of a message exists, but equals nothing.
  */
 import type { Dialect } from "./dialects.ts";
 import type { ArithmeticOperator, ComparisonOperator } from "./expression.ts";
@@ -114,7 +113,7 @@ export function convert(value: unknown, existing: unknown): unknown {
   }
 }
 
-/** As C# writes it; undefined for what is no string, number or truth value. */
+/** Formats a value as C# does; undefined if it is not a string, a number or a truth value. */
 function toText(value: unknown): string | undefined {
   if (typeof value === "boolean") return value ? "True" : "False";
   return typeof value === "string" || typeof value === "number" || typeof value === "bigint" ? `${value}` : undefined;

@@ -131,7 +131,10 @@ export interface ServiceBusAdministration {
   messaging(path: string): RestMessaging;
   /** Browses and moves messages in every namespace, for operators. */
   readonly explorer: ServiceBusExplorer;
-  /** The same for the namespace that the key of a token has. The key of a single entity is found by `path`. */
+  /**
+   * Returns the administration for the namespace that the key of a token has. The key of a single entity is found by
+   * `path`.
+   */
   of(token: string, remote: string, path?: string): Promise<ServiceBusAdministration>;
   /**
    * Returns this administration for one client: a change that has written nothing when the signal aborts is discarded.

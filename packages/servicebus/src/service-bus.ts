@@ -4,28 +4,31 @@
 // How the parts fit:
 //   service-bus.ts    opens the parts, and implements the port `Nodes` of amqp10/
 //   entity-stream.ts  one stream with its entities; namespace-streams.ts finds the stream of a namespace
-//   entities/         entities.ts resolves addresses, records.ts stores the definitions, file.ts and apply-file.ts load the entity
-//                     file, topic.ts copies messages to subscriptions
+//   entities/         entities.ts resolves addresses, records.ts stores the definitions, file.ts and apply-file.ts load
+//                     the entity file, topic.ts copies messages to subscriptions
 //   administration.ts creates, updates and deletes entities at run time
 //   descriptions/     the names, properties and rules of entities, without I/O
 //   auth/             sas.ts and identities.ts verify tokens, authorizations.ts tracks a connection's rights
-//   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving, requests.ts for
-//                     $cbs (cbs.ts) and $management (management.ts); commit.ts commits a transaction; jms-entities.ts
-//                     creates the entities of JMS clients; jobs.ts tells a stop which locks to wait for
+//   links/            connection.ts attaches a client's links: publisher.ts for sending, consumer.ts for receiving,
+//                     requests.ts for $cbs (cbs.ts) and $management (management.ts); commit.ts commits a transaction;
+//                     jms-entities.ts creates the entities of JMS clients; jobs.ts tells a stop which locks to wait for
 //   operations/       the operations of $management
 //   explorer/         browsing and moving messages for operators
 //   rest/             sending and receiving for HTTP clients
 //   lock-requests.ts  a lock that another gateway holds, or held
-//   sending.ts        from a client's messages to the copies to store; tier.ts refuses what Azure's Standard tier refuses
+//   sending.ts        from a client's messages to the copies to store; tier.ts refuses what Azure's Standard tier
+//                     refuses
 //   queue/            a queue, subscription or dead-letter queue on this gateway
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts, lock-leases.ts)
 //     adoptions.ts      continues the locks of other gateways
-//     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts, dead-letter-reason.ts)
+//     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts,
+//                       dead-letter-reason.ts)
 //     forwarding.ts     auto-forwarding, and recovery of skipped messages
 //     sessions.ts       sessions (free-sessions.ts finds the next one); leases.ts locks sessions and deferred messages
 //     duplicates.ts     duplicate detection
 //     schedule.ts       scheduled messages
-//   due.ts            routes due messages that were scheduled for a topic or a forwarding queue; due-backlog.ts holds those without room
+//   due.ts            routes due messages that were scheduled for a topic or a forwarding queue; due-backlog.ts holds
+//                     those without room
 //   discards.ts       reports the messages that end without a receiver
 //   expiry.ts         expires messages that no receiver reaches
 //   exchanges.ts      copies messages from exchanges to the topics of the same name
@@ -35,9 +38,9 @@
 //   nats/voided-tokens.ts the lock tokens whose settlement has failed, on `amqp-sb.$voided.<gateway>`
 //   nats/write-kinds.ts the storage that each kind of write may use
 //   nats/writer.ts    admits and stores writes
-//   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages; `r.<sequence>`
-//                     records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages; `used` the
-//                     last use
+//   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages;
+//                     `r.<sequence>` records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages;
+//                     `used` the last use
 
 import type { Gateways, StreamState, VirtualHost } from "@amqp/core/ports";
 import type { ConnectionNodes, NodeConnection, Nodes } from "@amqp/protocols/shared";

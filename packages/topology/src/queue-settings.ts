@@ -13,7 +13,10 @@ export interface QueueSettings extends Omit<QueuePolicy, "deadLetter"> {
   readonly deadLetterKey?: string;
 }
 
-/** What clients write for a setting. Only `true` is stored of a flag, and of a choice that has `trueFor`. */
+/**
+ * The kind of value that clients write for a setting. Only `true` is stored of a flag, and of a choice that has
+ * `trueFor`.
+ */
 export type SettingValue =
   /** Without `min`, a negative number means no limit. */
   | { readonly type: "integer"; readonly min?: number; readonly max?: number }
@@ -168,7 +171,10 @@ export function queueSettings(type?: QueueRecord["type"]): readonly (readonly [k
   return rows.filter(([, { queues }]) => type === undefined || queues.includes(type));
 }
 
-/** What is stored for a valid value of an argument or a policy; undefined if the value turns the setting off. */
+/**
+ * Returns the value that is stored for a valid value of an argument or a policy; undefined if the value turns the
+ * setting off.
+ */
 export function toStoredSetting(kind: SettingValue, value: unknown): unknown {
   switch (kind.type) {
     case "integer":

@@ -34,7 +34,9 @@ export interface RoutedBindings {
   to(type: Named, name: string): readonly RoutedBinding[];
 }
 
-/** As {@link bindingKey}, with the prefix `e` for a binding to an exchange and `c` for one that copies to a queue. */
+/**
+ * Like {@link bindingKey}, but with the prefix `e` for a binding to an exchange and `c` for one that copies to a queue.
+ */
 export function routedKey({ source, destinationType, destination, key, arguments: args }: RoutedPlace): string {
   const plain = bindingKey({ queue: destination, exchange: source, key, arguments: args });
   return (destinationType === "exchange" ? "e" : "c") + plain.slice(1);

@@ -23,7 +23,7 @@ export interface VirtualHostMetadata {
   readonly description?: string;
   readonly tags?: readonly string[];
   readonly defaultQueueType?: "classic" | "quorum" | "stream";
-  /** Only of `/`: the default queue type that new virtual hosts start with. */
+  /** The default queue type that new virtual hosts start with. Only `/` has this setting. */
   readonly initialQueueType?: "classic" | "quorum" | "stream";
   /** Only `/` has initial limits. The first entry that matches applies. */
   readonly initialLimits?: readonly InitialLimits[];
@@ -55,7 +55,10 @@ export interface Settings {
   readonly metadata: VirtualHostMetadata;
   /** The virtual hosts that were created at run time. Only the settings of `/` list them. */
   readonly vhosts: readonly string[];
-  /** Only of `/`: the parameters of all virtual hosts, so that a gateway finds them without opening each. */
+  /**
+   * The parameters of all virtual hosts. Only `/` stores them, so that a gateway finds them without opening each
+   * virtual host.
+   */
   readonly parameters?: readonly Parameter[];
   /** The alternate exchanges that policies give to predeclared exchanges, which have no records. */
   readonly predeclared?: Readonly<Record<string, Pick<Exchange, "alternate" | "applied">>>;

@@ -33,7 +33,9 @@ export function refuse(code: Fault["code"], before: string, named: string, after
   return { kind: "fault", code, text: `${before}'${truncate(printable(named), room)}'${after}` };
 }
 
-/** As {@link refuse}, with the RabbitMQ profile as a further remedy. `others` follows the name of that setting. */
+/**
+ * Like {@link refuse}, but with the RabbitMQ profile as a further remedy. `others` follows the name of that setting.
+ */
 export function refuseWithoutProfile(
   code: Fault["code"],
   before: string,

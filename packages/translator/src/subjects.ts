@@ -14,7 +14,7 @@ import { encodingFault, escapeWord, isLiteralKey, textFault, unescapeKey } from 
 /** The subject tree of this gateway (HIP §2.2). */
 export const ROOT = "amqp";
 
-/** What a routing key may take on the wire: an AMQP short string (AMQP 4.2.5.3). */
+/** The most octets that a routing key may take on the wire: an AMQP short string (AMQP 4.2.5.3). */
 const MAX_KEY_OCTETS = 255;
 
 /**

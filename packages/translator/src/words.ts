@@ -51,7 +51,7 @@ export function escapeOctets(character: string, mark: "#" | "="): string {
   return `${mark}${character.charCodeAt(0).toString(16).toUpperCase()}`;
 }
 
-/** What {@link escapeOctets} was given; octets that are not UTF-8 stay as they are. */
+/** Reverses {@link escapeOctets}. Octets that are not UTF-8 stay as they are. */
 export function unescapeOctets(run: string, mark: "#" | "="): string {
   try {
     return decodeURIComponent(run.replaceAll(mark, "%"));

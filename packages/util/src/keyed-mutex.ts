@@ -35,8 +35,8 @@ export class KeyedMutex {
   }
 
   /**
-   * As {@link run}, with a function for many items: items that wait beside each other for the same `work` are passed
-   * in one call, which returns one answer for each.
+   * Like {@link run}, but with a function for many items: items that wait beside each other for the same `work` are
+   * passed in one call, which returns one answer for each.
    */
   batch<Item, T>(name: string, item: Item, work: (items: readonly Item[]) => Promise<readonly T[]>): Promise<T> {
     return new Promise<T>((resolve, reject) => {

@@ -4,7 +4,7 @@ import { count, duration, named, octets, plain } from "../words.ts";
 
 const time = (value: number): string => (value % 1_000 === 0 ? duration(value) : `${count(value)} ms`);
 
-/** By an argument's name without `x-`, which is also its key in a policy. */
+/** The formats, by an argument's name without `x-`, which is also its key in a policy. */
 const NUMBERS: ReadonlyMap<string, (value: number) => string> = new Map([
   ["message-ttl", (value: number) => `TTL ${time(value)}`],
   ["expires", (value) => `expires ${time(value)}`],

@@ -87,7 +87,7 @@ export const UNROUTABLE: readonly Line[] = [
   { label: "Unroutable, discarded", of: "drop_unroutable", color: "--red" },
 ];
 
-/** For objects of which the gateway keeps no history: the chart begins when the view opens. */
+/** Charts the rates of objects of which the gateway keeps no history: the chart begins when the view opens. */
 export function LiveRates({
   lines,
   of,

@@ -10,7 +10,10 @@ import type { Logger } from "../telemetry/log.ts";
  * process.
  */
 const UNDO_TIMEOUT_MS = 10_000;
-/** For steps that limit themselves: nested ones, and the embedded server, whose stop takes longer with each queue. */
+/**
+ * The timeout for steps that limit themselves: nested ones, and the embedded server, whose stop takes longer with each
+ * queue.
+ */
 export const SELF_LIMITED_TIMEOUT_MS = 1_800_000;
 
 /** The completed steps, and how to undo them. */

@@ -28,8 +28,8 @@ export function createErrorLog(level: LogLevel): Logger {
 }
 
 /**
- * As {@link createErrorLog}, for a test broker, whose standard error may be a pipe that nobody reads. It then drops
- * lines instead of waiting.
+ * Like {@link createErrorLog}, but for a test broker, whose standard error may be a pipe that nobody reads. It then
+ * drops lines instead of waiting.
  */
 export function createNonBlockingLog(level: LogLevel): Logger {
   const { stderr } = process;

@@ -2,7 +2,8 @@
  * Certificates for development: a local CA, created on first use, and a server certificate that it signs. Clients trust
  * the CA through one environment variable, so those that insist on TLS need no code change.
  *
- *   <folder>/authority.pem   the authority with its key; whoever reads it can pretend to be any server to those who trust it
+ *   <folder>/authority.pem   the authority with its key; whoever reads it can pretend to be any server to those who
+ *                            trust it
  *   <folder>/ca.pem          its certificate alone: what clients trust. It stays the same for ten years
  *   <folder>/server.pem      the server's certificate and key, renewed when it expires or lacks a name
  */

@@ -10,7 +10,10 @@ const PROBE_TIMEOUT_MS = 1_000;
 const RESTART_MS = 2_000;
 /** An election is over by then. */
 const ELECTION_MS = 10_000;
-/** By then the broker's check fails on a surviving leader too, which has not heard from its peers for three seconds. */
+/**
+ * After this time the broker's check fails on a surviving leader too, which has not heard from its peers for three
+ * seconds.
+ */
 const LOST_QUORUM_MS = 5_000;
 /** Findings that are further apart may belong to two outages. */
 const MAX_GAP_MS = 5_000;

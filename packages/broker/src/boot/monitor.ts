@@ -234,7 +234,8 @@ export class Monitor {
   }
 
   /**
-   * By account and stream: the size at which the stream fills its account. An account that does not answer is left out.
+   * Returns, by account and stream, the size at which the stream fills its account. An account that does not answer is
+   * left out.
    */
   async #accountLimits(): Promise<ReadonlyMap<string, ReadonlyMap<string, number | undefined>>> {
     const reading = [...this.#monitored.storage].map(async ([account, read]) => {

@@ -1,6 +1,6 @@
 /**
- * What the leader needs of its gateway, and the checks that several operations begin with: whether a queue exists, and
- * whether a client may use it.
+ * The parts of a gateway that the leader needs, and the checks that several operations begin with: whether a queue
+ * exists, and whether a client may use it.
  */
 
 import { isDeepStrictEqual } from "node:util";

@@ -1,6 +1,6 @@
 /**
- * What happens to queues without a client. The leader deletes unused ones (`x-expires`), and gives an owner to those
- * whose messages expire or overflow. The owner does the rest.
+ * Looks after queues without a client. The leader deletes unused ones (`x-expires`), and gives an owner to those whose
+ * messages expire or overflow. The owner does the rest.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -16,7 +16,7 @@ import type { OwnerRegistry } from "./owners.ts";
 import type { SubscriptionRegistry } from "./subscriptions.ts";
 
 const CHECK_INTERVAL_MS = 50;
-/** The most watched queues that one check covers. */
+/** Checks are skipped so that, on average, each covers at most this many watched queues. */
 const MAX_CHECKED_QUEUES = 1_000;
 
 /** See `Queues.expire`. */

@@ -288,9 +288,9 @@ export interface QueueConsumers {
   /** Whether the loss of a consumer in memory would be noticed. */
   readonly allowsMemoryConsumers: boolean;
   /**
-   * Also succeeds if the very same consumer exists; fails if another one does. `leaseCheck`, here and in the operations
-   * below: JetStream has no compare-and-set for consumers, so a change that was delayed must not undo what the next
-   * leader did.
+   * Creates a consumer. Also succeeds if the very same consumer exists; fails if another one does. `leaseCheck`, here
+   * and in the operations below: JetStream has no compare-and-set for consumers, so a change that was delayed must not
+   * undo what the next leader did.
    */
   createConsumer(spec: ConsumerSpec, leaseCheck?: LeaseCheck): Promise<CreatedConsumer>;
   /** Changes an existing consumer only; `false` if there is none: it never brings a deleted one back. */
@@ -521,7 +521,8 @@ export interface Permissions {
    */
   forward?(source: string, exchange: string): Promise<string | undefined>;
   /**
-   * The same checks for listings. They do not try a subject that NATS reports as forbidden, so they log no violation.
+   * Variants of these checks for listings. They do not try a subject that NATS reports as forbidden, so they log no
+   * violation.
    */
   readonly quiet?: Pick<Permissions, "configure" | "read">;
   /** False: a direct reply is an ordinary publish to the default exchange, which NATS denies. */

@@ -92,7 +92,10 @@ export class PurgeFence {
     while (!isOpen() && !(await this.lift())) await this.#topology.sync();
   }
 
-  /** Repeats the purges of a fence that was left behind, and removes it. False if the fence has changed meanwhile. */
+  /**
+   * Repeats the purges of a fence that was left behind, and removes it. False if the fence has changed before its
+   * removal.
+   */
   async lift(): Promise<boolean> {
     const fence = this.#topology.purge();
     if (fence === undefined) return true;

@@ -52,8 +52,8 @@ export class ConsumerLag {
   }
 
   /**
-   * As {@link isBehind}, for a caller that would otherwise report an empty queue: rejects if the consumer never catches
-   * up.
+   * Like {@link isBehind}, for a caller that would otherwise report an empty queue: rejects if the consumer never
+   * catches up.
    */
   async isBehindOrFail(queue: string, holdsAny: (until: number | undefined) => Promise<boolean>): Promise<boolean> {
     const isBehind = await this.isBehind(holdsAny);

@@ -65,8 +65,8 @@ export class HeaderScan {
 
   /**
    * The first sequence on the filter above `above`, whose message may have been deleted. One beyond `end`, or beyond
-   * the end of `state`, may go unnoticed. Questions that wait together share the scan. `end` may fall meanwhile, when
-   * the caller needs to know less.
+   * the end of `state`, may go unnoticed. Questions that wait together share the scan. `end` may fall during the scan,
+   * when the caller needs to know less.
    */
   async next(state: StreamState, filter: string, above: number, end: () => number): Promise<number | undefined> {
     const limit = (): number => Math.min(end(), state.lastSequence);

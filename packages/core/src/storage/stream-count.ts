@@ -18,7 +18,7 @@ const QUICK_LIST_BUDGET_MESSAGES = 200;
 
 /**
  * The segments have no gaps, and the last one has no end. Beyond the budget for lists, the count may be too high by the
- * messages that are published meanwhile. With `isQuick`, that budget is small enough for every get.
+ * messages that are published during the count. With `isQuick`, that budget is small enough for every get.
  */
 export async function countByConsumers(
   jetstream: JetStream,
@@ -114,7 +114,8 @@ async function countBetween(
   start: number,
   end: number,
 ): Promise<number> {
-  // In this order, a publish between the counts raises the result. A low one could pass for an empty queue.
+  // The later range is counted first, so that a publish between the counts raises the result. A low result could pass
+  // for an empty queue.
   const later = await jetstream.count(filters, end);
   // On a cluster, each count may come from another server, which may be behind.
   return Math.max(0, (await jetstream.count(filters, start)) - later);

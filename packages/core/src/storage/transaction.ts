@@ -108,8 +108,8 @@ export async function readCommitted(
 }
 
 /**
- * As {@link readCommitted}. The takeovers of one turn share a request, until one finds that their virtual host has
- * transactions.
+ * Reads like {@link readCommitted}. The takeovers of one turn share a request, until one finds that their virtual host
+ * has transactions.
  */
 export class CommittedReads {
   readonly #jetstream: LoginJetStream;

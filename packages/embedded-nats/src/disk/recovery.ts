@@ -22,7 +22,7 @@ const UNFINISHED_FOLDERS: readonly string[] = ["__new_msgs__", "batches"];
 
 export interface Repairs {
   readonly restoredFiles: number;
-  /** Of an atomic batch that was only partly written, and so was not confirmed. */
+  /** The dropped messages of an atomic batch that was only partly written, and so was not confirmed. */
   readonly droppedMessages: number;
 }
 

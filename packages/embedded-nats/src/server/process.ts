@@ -58,7 +58,7 @@ const PORTS_FILE_TIMEOUT_MS = 10_000;
 const PORTS_POLL_MS = 5;
 /** How many warning and error lines are kept. */
 const MAX_ERROR_LINES = 5;
-/** With so many cores or fewer, the gateway and its clients want the others. */
+/** With this many cores or fewer, the gateway and its clients want the others. */
 const FEW_CORES = 2;
 /** Near this part of the memory, the server collects its garbage and its cached blocks. */
 const MEMORY_RATIO = 0.4;

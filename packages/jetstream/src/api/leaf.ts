@@ -22,7 +22,7 @@ const HEADROOM_RATIO: number = 1 / 8;
 /** So many subjects suffice to extrapolate the size of their list. */
 const MIN_SAMPLE_SUBJECTS = 500;
 const BEYOND_LAST_SUBJECT: number = 2 ** 31 - 1;
-/** For so long after the last sign of a mirror, a direct get that finds nothing is repeated. */
+/** For this long after the last sign of a mirror, a direct get that finds nothing is repeated. */
 const MIRROR_MEMORY_MS = 600_000;
 
 /** When each client last saw a sign of a mirror, by the monotonic clock. */
@@ -34,7 +34,9 @@ export function isBehindLeaf({ info }: NatsConnection, domain: string | undefine
   return server.jetstream !== true || (domain !== undefined && domain !== server.domain);
 }
 
-/** As `connection.request`. Resolves to a reply in the API's format, whichever requests were needed. */
+/**
+ * Sends a request like `connection.request`. Resolves to a reply in the API's format, whichever requests were needed.
+ */
 export function requestWithinPayload(
   connection: RequestConnection,
   subject: string,

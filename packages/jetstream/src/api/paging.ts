@@ -17,7 +17,9 @@ export interface Page<T> {
 const OVERLAP_RATIO = 1 / 16;
 const MAX_BROKEN_SEAMS = 20;
 
-/** Resolves to every entry that existed throughout the call. Entries created or deleted meanwhile may be included. */
+/**
+ * Resolves to every entry that existed throughout the call. Entries created or deleted during the call may be included.
+ */
 export async function readAllPages<T>(readPage: (offset: number) => Promise<Page<T>>): Promise<Map<string, T>> {
   const all = new Map<string, T>();
   let offset = 0;

@@ -115,7 +115,7 @@ export class Requests {
   }
 
   /**
-   * As {@link read}, of a stored message; undefined if there is none. Polling clients cause that too often for an
+   * Reads a stored message like {@link read}; undefined if there is none. Polling clients cause that too often for an
    * exception.
    */
   readMessage(stream: string, query: object): Promise<RawMessage | undefined> {
@@ -159,7 +159,7 @@ export class Requests {
     return leaseCheck === undefined ? this.read(verb, body) : this.write(verb, body, { leaseCheck });
   }
 
-  /** As {@link write}, of one message to a stream. Resolves to its sequence. */
+  /** Writes one message to a stream, like {@link write}. Resolves to its sequence. */
   async publish(subject: string, payload: Uint8Array, options?: WriteOptions): Promise<number> {
     return (await this.#write<{ seq: number }>(subject, subject, payload, options)).seq;
   }

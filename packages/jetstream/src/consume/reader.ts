@@ -28,7 +28,7 @@ export interface ReaderSource<Message> {
   readonly averageBytes?: number;
   /** The next sequence, as the stream's leader has it. */
   nextAbove(above: number): Promise<number | undefined>;
-  /** With this, the reader goes on one message at a time while NATS gives it no cursor. */
+  /** If this method exists, the reader goes on one message at a time while NATS gives it no cursor. */
   read?(sequence: number): Promise<Message | undefined>;
   /** Asked before each cursor. A stream that was deleted and created again is read from its start. */
   isReplaced?(position: number): Promise<boolean>;

@@ -87,7 +87,7 @@ export class RollbackGuard implements SequenceGuard {
 
   readonly #parent: RollbackGuard | undefined;
   readonly #sides: Set<RollbackGuard> = new Set();
-  /** Of a side stream: when it was created, and {@link highest} of the stream that it has replaced. */
+  /** Set for a side stream: when it was created, and {@link highest} of the stream that it has replaced. */
   #created: string | undefined;
   #replacedHighest = 0;
   #isReleased: boolean = false;

@@ -20,8 +20,8 @@ export interface Usage {
   readonly streamBytes: number;
   readonly streamLimit: number;
   /**
-   * Of a stream that drops its oldest messages at `max_bytes`: its size above which nothing is admitted. The rest is
-   * for NATS, which stores the copy of a due schedule before it deletes the schedule.
+   * Set for a stream that drops its oldest messages at `max_bytes`: its size above which nothing is admitted. The rest
+   * is for NATS, which stores the copy of a due schedule before it deletes the schedule.
    */
   readonly quotaBytes?: number | undefined;
   readonly accountBytes: number;

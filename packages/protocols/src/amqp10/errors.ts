@@ -3,7 +3,7 @@ import { type ErrorCondition as Condition, ErrorCondition } from "@amqp/codec10"
 import { type Refusal, type RefusalName, refuse, textIn } from "@amqp/core/ports";
 import { type ErrorInput, errorOf, type IncomingDelivery } from "@amqp/engine10";
 
-/** By the refusal's reply code of AMQP 0-9-1, where its name is not among {@link BY_NAME}. */
+/** The conditions by the refusal's reply code of AMQP 0-9-1, where its name is not among {@link BY_NAME}. */
 const BY_CODE: ReadonlyMap<number, Condition> = new Map<number, Condition>([
   [311, ErrorCondition.MESSAGE_SIZE_EXCEEDED],
   [320, ErrorCondition.CONNECTION_FORCED],

@@ -41,8 +41,8 @@ export async function settle(
   else await awaitJobs({ remote, hasConsumers, areFinished });
   engine.stopReserving();
   nodes?.leave?.();
-  // Microsoft's SDKs end a link's session after the link, and that for JavaScript waits a minute if the close overtakes
-  // the answer.
+  // Microsoft's SDKs end a link's session after the link, and the SDK for JavaScript waits a minute if the connection's
+  // close arrives before the answer.
   const isEnding = ({ detached, unsettled, session }: Link): boolean =>
     detached && !session.ended && (unsettled > 0 || session.links.length === 0);
   await atMostUntil(SHUTDOWN_DETACH_TIMEOUT_MS, () => engine.closed || !senders.some(isEnding));

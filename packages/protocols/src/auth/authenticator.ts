@@ -7,7 +7,7 @@ import type { FrontEnd, VirtualHost } from "@amqp/core/ports";
 import { isLocal } from "@amqp/util";
 import type { User } from "./users/user.ts";
 
-/** What a client logs in with. `password` is a secret: it is never logged and never sent back. */
+/** The credentials that a client logs in with. `password` is a secret: it is never logged and never sent back. */
 export interface Credentials {
   /** The SASL mechanism, for the log: `PLAIN`. */
   readonly mechanism: string;
@@ -55,8 +55,8 @@ export interface AuthenticatedUser {
   /** Resolves to the reason when the user's rights are withdrawn. */
   readonly revoked?: Promise<string>;
   /**
-   * The same user in another virtual host, which is left separately; undefined: it may use none of that name. Rejects
-   * with `InvalidUser` if its rights there cannot be enforced.
+   * Returns the same user in another virtual host, which is left separately; undefined: it may use none of that name.
+   * Rejects with `InvalidUser` if its rights there cannot be enforced.
    */
   enter?(vhost: string): AuthenticatedUser | undefined | Promise<AuthenticatedUser | undefined>;
   /** After a failed {@link enter}: whether the client may be told that this virtual host exists, but not for it. */

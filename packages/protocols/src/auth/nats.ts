@@ -257,7 +257,10 @@ function isLoginRefused(login: NatsLogin | LoginRefused): login is LoginRefused 
   return "refused" in login;
 }
 
-/** What a message's user-id must equal: the user's name, or the public key of a JWT. A token has no name. */
+/**
+ * Returns the name that a message's user-id must equal: the user's name, or the public key of a JWT. A token has no
+ * name.
+ */
 function userOf(login: NatsLogin): string {
   if (login.kind === "user") return login.user;
   if (login.kind === "token") return "";

@@ -15,7 +15,7 @@ import { canonical } from "../arguments/canonical.ts";
 import { exchangeSpec, queueSpec } from "../arguments/specs.ts";
 import type { JsonObject } from "../message/json.ts";
 
-/** What an exchange is declared with; what is absent has the default of AMQP. */
+/** The fields of an exchange declaration. An absent field has the default of AMQP. */
 export interface ExchangeDeclaration {
   readonly type?: string;
   readonly durable?: boolean;
@@ -29,7 +29,7 @@ export interface ExchangeDeclaration {
   readonly policy?: JsonObject;
 }
 
-/** What a queue is declared with; what is absent has the default of AMQP. */
+/** The fields of a queue declaration. An absent field has the default of AMQP. */
 export interface QueueDeclaration {
   readonly durable?: boolean;
   /** Whether the queue is deleted when the {@link Management} is closed. */

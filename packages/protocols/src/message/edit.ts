@@ -11,7 +11,9 @@ import type { JsonObject } from "./json.ts";
 /** The changes to a message that is repaired. */
 export interface MessageEdit {
   readonly body?: Uint8Array | undefined;
-  /** By the names of a browsed message's properties. `null` removes a property, or one of the `headers`. */
+  /**
+   * The changes, under the names of a browsed message's properties. `null` removes a property, or one of the `headers`.
+   */
   readonly properties?: JsonObject | undefined;
 }
 

@@ -16,7 +16,9 @@ export interface BrowsedMessage {
   readonly sequence: number;
   /** When it was stored, in milliseconds since the epoch. */
   readonly time: number;
-  /** By the names of RabbitMQ's HTTP API. Application properties of Service Bus are the `headers`. */
+  /**
+   * The properties, under the names of RabbitMQ's HTTP API. Application properties of Service Bus are the `headers`.
+   */
   readonly properties: JsonObject;
   readonly body: Uint8Array;
   readonly death: DeathSummary | undefined;
@@ -24,7 +26,7 @@ export interface BrowsedMessage {
   readonly exchange?: string;
   readonly routingKey?: string;
   readonly redelivered?: boolean;
-  /** Only in a selection of looping messages: how often consumers have returned it. */
+  /** How often consumers have returned the message. Set only in a selection of looping messages. */
   readonly returns?: number;
   /** The headers as an encoded field table, if they have types that JSON lacks. */
   readonly encodeTypedHeaders?: () => Uint8Array | undefined;

@@ -12,7 +12,7 @@ const FLAGS_BYTES = 2;
 const LENGTH_BYTES = 4;
 const [TABLE, ARRAY, STANDARD_LONG, STANDARD_SHORT] = [code("F"), code("A"), code("L"), code("U")];
 
-/** By tag: the bytes of a value, or -1 if it begins with its length. */
+/** The size in bytes of a value with each tag, or -1 if the value begins with its length. */
 const SIZES: Int8Array = new Int8Array(256).fill(-1);
 for (const [tags, size] of Object.entries({ V: 0, tbB: 1, suU: 2, Iif: 4, D: 5, lLdT: 8 }))
   for (const tag of tags) SIZES[code(tag)] = size;

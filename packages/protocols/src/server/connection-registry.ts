@@ -39,7 +39,7 @@ export interface ConnectionStatistics {
   readonly lastRefusedLogin?: { readonly user: string; readonly origin: string; readonly time: number };
   /** Since the start, by the name of the refusal: what closed a channel or a connection. */
   readonly refusals: Readonly<Partial<Record<RefusalName, number>>>;
-  /** By the name of the refusal: the latest user whose connection it has refused. */
+  /** The latest user whose connection was refused, by the name of the refusal. */
   readonly refusedUsers?: Readonly<Partial<Record<RefusalName, string>>>;
 }
 
@@ -129,7 +129,7 @@ export class ConnectionRegistry {
     this.#formerTraffic[protocol].close();
   }
 
-  /** What the clients of each protocol have carried since the start, and have open now. */
+  /** Returns the traffic that the clients of each protocol have carried since the start, and have open now. */
   traffic(): Readonly<Record<ProtocolName, TrafficCounts>> {
     const all = { amqp091: new Traffic(), amqp10: new Traffic() };
     all.amqp091.add(this.#formerTraffic.amqp091);

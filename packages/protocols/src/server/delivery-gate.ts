@@ -45,7 +45,9 @@ export class DeliveryGate {
     return true;
   }
 
-  /** For a connection that closes. True if output was held, which the caller must then discard. */
+  /**
+   * Stops holding the output of a connection that closes. True if output was held, which the caller must then discard.
+   */
   stopHolding(): boolean {
     if (!this.#isHolding) return false;
     this.#isHolding = false;

@@ -1,4 +1,4 @@
-/** What clients that were written for RabbitMQ are told about the server, in every protocol. */
+/** The server's identity, as every protocol reports it to clients that were written for RabbitMQ. */
 import { hostname } from "node:os";
 
 /**

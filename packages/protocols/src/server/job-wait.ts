@@ -56,7 +56,7 @@ export class JobWait {
       if (connections.some(({ hasConsumers }) => hasConsumers)) return;
       this.#all ??= this.#awaitAll();
       await this.#all;
-      // A client needs no consumer to start a job: it may have received a deferred message meanwhile.
+      // A client needs no consumer to start a job: it may have received a deferred message during the wait.
       await awaitOwn();
     });
     const application: Application = { connections, timeoutMs: 0, own, finished };

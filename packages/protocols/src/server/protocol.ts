@@ -65,7 +65,7 @@ export interface Services {
   readonly authenticator: Authenticator;
   /** The version that is reported to clients. */
   readonly version: string;
-  /** What clients of AMQP 0-9-1 are told the server is: libraries choose by it how they speak. */
+  /** The product name that AMQP 0-9-1 clients are told. Libraries choose their behaviour by it. */
   readonly product: string;
   readonly clusterName: string;
   readonly profile?: Profile | undefined;
@@ -82,7 +82,10 @@ export interface Services {
    * whatever port; undefined where that is more than `atMost`, and the login is to be refused.
    */
   loginDelay(atMost: number, user?: string): number | undefined;
-  /** With the password, a repeat of the same credentials delays nobody. `knownUser` is set if that user exists. */
+  /**
+   * Records a failed login. If the password is given, a repeat of the same credentials delays nobody. `knownUser` is
+   * set if that user exists.
+   */
   loginFailed(credentials?: { readonly user: string; readonly password?: string }, knownUser?: string): void;
   /**
    * Counts what the client uses before its login against the budget of all such clients. False if the connection was
@@ -91,7 +94,7 @@ export interface Services {
   charge(resource: "bytes" | "sessions" | "links", amount: number): boolean;
   /** Counts as a failed login, but delays no other: SDKs also present tokens that have just expired. */
   tokenRefused(): void;
-  /** For the statistics: a user that has logged in is refused a connection. */
+  /** Records in the statistics that a user who has logged in was refused a connection. */
   userRefused(name: RefusalName, user: string): void;
   /** The handshake is complete: from now on the connection counts as that user's. Refuses where a limit is reached. */
   opened(user: string): Refusal | undefined;

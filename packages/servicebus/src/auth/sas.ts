@@ -133,8 +133,8 @@ function namespaceOfKey({ name }: SharedAccessKey, keyName: string): string {
 }
 
 /**
- * What a client may do that logs in with a key's name and text, as JMS clients do; empty if they are not a key's.
- * Several entities can have the same key.
+ * Returns the rights of a client that logs in with a key's name and text, as JMS clients do; empty if they are not a
+ * key's. Several entities can have the same key.
  */
 export function authorizePassword(
   user: string,

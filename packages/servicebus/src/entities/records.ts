@@ -134,8 +134,8 @@ export class EntityRecords implements Described {
   }
 
   /**
-   * As the stream has it now, also one that is being deleted. A client may rely on the answer, so a record that is new
-   * here is announced: its writer may have died before it could do so.
+   * Reads a record as the stream has it now, also a record that is being deleted. A client may rely on the answer, so a
+   * record that is new here is announced: its writer may have died before it could do so.
    */
   async read(path: string): Promise<EntityRecord | undefined> {
     await this.announceUnconfirmed();

@@ -69,7 +69,7 @@ export class Journal {
     return count > MAX_BATCH_MESSAGES || (isLarge && messages.some(isCopy));
   }
 
-  /** As `Store.append`. Resolves when every copy is stored. @throws BatchOverflowError */
+  /** Appends like `Store.append`. Resolves when every copy is stored. @throws BatchOverflowError */
   async append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const { root, largest, maxBatchMessages } = this.#store;
     const copies = messages.filter(isCopy);

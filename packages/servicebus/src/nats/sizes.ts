@@ -63,7 +63,7 @@ export class Sizes {
   }
 
   /**
-   * As {@link of}, less the most that can have been deleted since. Its cost does not grow with the backlog, unlike a
+   * Like {@link of}, less the most that can have been deleted since. Its cost does not grow with the backlog, unlike a
    * measurement's.
    */
   async remainderOf(token: string): Promise<number> {

@@ -194,7 +194,7 @@ export class Forwarding {
   }
 
   /**
-   * Replaces a message by its forwarded copies. False if the message's record has changed meanwhile. If several
+   * Replaces a message by its forwarded copies. False if the message's record has changed since it was read. If several
    * gateways try, only one stores the copies.
    */
   async #replace(sequence: number): Promise<boolean> {

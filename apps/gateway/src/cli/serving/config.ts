@@ -15,7 +15,7 @@ export function showConfig(gathered: Gathered): string {
     const given = name === "auth" ? readAuthMode(gathered) : gathered[name];
     // The file cannot name itself.
     if (given === undefined || name === "config") return [];
-    // As a line of a settings file, it would turn off the logins that stored users keep on.
+    // As a line of a settings file, this default would turn off the logins that stored users keep on.
     if (name === "auth" && given.isDefault)
       return [{ line: '# auth = "none"', origin: "default, unless users are stored" }];
     const origin = given.isDefault ? "default" : given.from;

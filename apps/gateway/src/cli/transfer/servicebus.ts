@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { print, printError, withProgress } from "../output.ts";
 
-/** To a file, or standard output. @throws BootError */
+/** Writes the namespace's entities to a file or to standard output. @throws BootError */
 export async function writeEntities(connection: string, file: string | undefined): Promise<void> {
   const { exportNamespace } = await import("@amqp/admin/servicebus-export");
   const { config, notes } = await withProgress("reading the namespace", () => exportNamespace(connection));

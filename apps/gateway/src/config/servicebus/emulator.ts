@@ -82,7 +82,7 @@ function applyMode(given: Gathered, mode: Given): void {
   if (servesOnlyServiceBusRemotely(given)) given.serviceBusExchanges ??= { text: "", from };
 }
 
-/** For the result of {@link withEmulatorSettings}. @throws BadSetting */
+/** `given` must be the result of {@link withEmulatorSettings}. @throws BadSetting */
 export function servesOnlyServiceBusRemotely(given: Gathered): boolean {
   return given.serviceBusEmulator !== undefined && !read(given, "allowAnonymous");
 }

@@ -26,7 +26,10 @@ export interface ServiceBusConfig {
   readonly refusesEntityKeys?: boolean;
   /** The exchanges that topics may read. If absent, all without logins, and none with them. */
   readonly exchanges?: readonly string[] | "*";
-  /** Of Microsoft Entra or another issuer; undefined: no tokens but those that a key signs. */
+  /**
+   * The settings for tokens of Microsoft Entra or another issuer. If undefined, only tokens that a key signs are
+   * accepted.
+   */
   readonly tokens: Omit<ServiceBusTokens, "identities"> | undefined;
   /** A port beside those of AMQP; undefined: the emulator's, where it is free. */
   readonly adminPort: number | "none" | undefined;

@@ -33,7 +33,7 @@ export class Drops {
   readonly #periods: Periods;
   /** A short outage shows in the short window, and a slow queue's in the long one. */
   readonly #windows: readonly [recent: Rises, short: Rises];
-  /** The time of the latest harmful drop, by reason and queue. */
+  /** The latest reading at which the drops counted as harm, by reason and queue. */
   readonly #harmedAt: Map<string, number> = new Map();
 
   constructor(periods: Periods) {

@@ -74,8 +74,8 @@ function integerOf(query: URLSearchParams, name: string): number | undefined {
 }
 
 /**
- * By a part of the name or of the name that a client gave its connection, or by a regular expression; the case does not
- * matter.
+ * Filters the items by a part of the name or of the name that a client gave its connection, or by a regular expression;
+ * the case does not matter.
  */
 async function filter(items: readonly Item[], query: URLSearchParams): Promise<readonly Item[]> {
   const wanted = query.get("name") ?? "";

@@ -18,13 +18,13 @@ interface Stored<Kind extends string, Epoch extends string | undefined> {
 /** Where a queue's acknowledgements are kept. */
 export type QueueStorage =
   /**
-   * In a consumer with files, and on a cluster a Raft group. A stream queue counts as this kind, because its stream
-   * costs the same.
+   * The state is in a consumer with files, and on a cluster a Raft group. A stream queue counts as this kind, because
+   * its stream costs the same.
    */
   | Stored<"replicated", undefined>
   /**
-   * In a consumer that NATS may keep in memory, on one server. A queue without an epoch ends with its connection or the
-   * broker.
+   * The state is in a consumer that NATS may keep in memory, on one server. A queue without an epoch ends with its
+   * connection or the broker.
    */
   | Stored<"memory", string | undefined>
   /**

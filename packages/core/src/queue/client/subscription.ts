@@ -88,7 +88,7 @@ export class LocalSubscription implements CreditWaiter {
   }
 
   /**
-   * As `#hasChanged`, apart from the size of an open window, which follows the deliveries of all subscriptions on its
+   * Like `#hasChanged`, apart from the size of an open window, which follows the deliveries of all subscriptions on its
    * socket.
    */
   isOutdated(mayReceive: boolean): boolean {

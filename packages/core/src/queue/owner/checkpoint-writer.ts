@@ -56,8 +56,8 @@ export class CheckpointWriter {
   }
 
   /**
-   * For an answer that vouches for the settlements until now: waits through an outage. False if NATS has no room for
-   * them.
+   * Secures the checkpoint for an answer that vouches for the settlements until now: waits through an outage. False if
+   * NATS has no room for them.
    */
   async secure(): Promise<boolean> {
     const { clock, jetstream } = this.#parts;

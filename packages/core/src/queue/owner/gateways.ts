@@ -106,8 +106,8 @@ export class Gateways {
   }
 
   /**
-   * Whether a gateway is in the middle of its settlements. A message that is delivered now could overtake requeued
-   * ones.
+   * Whether a gateway is in the middle of its settlements. A message that is delivered now could arrive before earlier
+   * ones that the gateway has yet to requeue.
    */
   get areSlicing(): boolean {
     for (const { isSlicing } of this.sessions.values()) if (isSlicing) return true;

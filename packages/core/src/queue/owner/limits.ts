@@ -110,7 +110,8 @@ export class Limits {
     const { state, clock } = this.#parts;
     for (let recounts = 0; ; recounts++) {
       const { maxLength = UNLIMITED, maxBytes = UNLIMITED } = state.policy ?? {};
-      // A reserved message that is stored meanwhile counts twice, so only a count without reservations can reject.
+      // A reserved message that is stored during the count counts twice, so only a count without reservations can
+      // reject.
       const reserved = [...this.#reservations.values()].map(({ room }) => room);
       const unreserved = reserved.reduce(minus, { messages: maxLength, bytes: maxBytes });
       const isShared = reserved.length === 0 || isWithin(load, shareOf(unreserved));

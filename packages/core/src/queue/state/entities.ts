@@ -1,6 +1,4 @@
-/**
- * What the state of a queue consists of: messages in priority levels, and the consumers and gateways that hold them.
- */
+/** The parts of a queue's state: messages in priority levels, and the consumers and gateways that hold them. */
 import { Fifo } from "@amqp/util";
 import type { DeathReason, Properties } from "../../ports/message.ts";
 import type { DiscardedMessage } from "../../ports/reporting/discards.ts";

@@ -1,5 +1,5 @@
 /**
- * What a gateway knows of the settled messages of one priority level. It outlives the gateway's owners of the queue.
+ * A gateway's knowledge of the settled messages of one priority level. It outlives the gateway's owners of the queue.
  */
 import type { QueueRecord } from "@amqp/topology";
 import {

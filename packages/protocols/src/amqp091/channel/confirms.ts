@@ -110,7 +110,7 @@ export class Confirms implements PublishSink {
     return new Promise((resolve) => this.#waiting.push({ before, resolve }));
   }
 
-  /** As {@link settled}, but does not wait for the disk sync of messages that are in the stream. */
+  /** Like {@link settled}, but does not wait for the disk sync of messages that are in the stream. */
   written(): Promise<void> | undefined {
     if (this.#writtenBelow === this.#next) return undefined;
     const before = this.#next;

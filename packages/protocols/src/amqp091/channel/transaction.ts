@@ -11,7 +11,7 @@ const PUBLISH_OVERHEAD_BYTES = 512;
 
 export interface TransactionWork {
   readonly publishes: { readonly fields: FieldsOf<"basic.publish">; readonly content: Content }[];
-  /** In the client's order. The deliveries stay unacknowledged on the channel until the commit. */
+  /** The settlements in the client's order. The deliveries stay unacknowledged on the channel until the commit. */
   readonly settlements: TagSettlement[];
 }
 

@@ -116,7 +116,10 @@ export class Unacked<T> {
     return this.takeAllAs((item) => item);
   }
 
-  /** As {@link takeAll}, in one pass and with one array, because a million items would otherwise pause the gateway. */
+  /**
+   * Like {@link takeAll}, but in one pass and with one array, because a million items would otherwise pause the
+   * gateway.
+   */
   takeAllAs<U>(convert: (item: T) => U): U[] {
     const taken = new Array<U>(this.#held);
     const mask = this.#items.length - 1;

@@ -41,8 +41,8 @@ export function withAutoCreateAdvice(refusal: Refusal, address: Address, capabil
 }
 
 /**
- * As {@link createIfMissing}, for a link's terminus. The address `/queue/NAME` creates a queue that is as durable as
- * the terminus.
+ * Like {@link createIfMissing}, but for a link's terminus. The address `/queue/NAME` creates a queue that is as durable
+ * as the terminus.
  */
 export async function createNode(
   address: Address,

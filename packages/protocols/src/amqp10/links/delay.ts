@@ -27,7 +27,7 @@ export function dueTimeOf(message: Message, virtualHost: VirtualHost): number | 
   }
 }
 
-/** As {@link dueTimeOf}, of an outcome that returns the message to its queue. */
+/** Like {@link dueTimeOf}, but for an outcome that returns the message to its queue. */
 export function retryTimeOf(state: DeliveryState, virtualHost: VirtualHost): number | ErrorInput | undefined {
   return state.type === "modified" && !state.undeliverableHere
     ? readDueTime(state.messageAnnotations, virtualHost)

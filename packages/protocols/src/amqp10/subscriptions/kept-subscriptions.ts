@@ -6,7 +6,7 @@ export interface KeptSubscription {
   /** The session that it ends with; undefined if it ends with the connection. */
   readonly session: Session | undefined;
   readonly queue: string;
-  /** What the subscription is for: a link that wants something else gets another one. */
+  /** The subscription's purpose. A link that wants something else gets another one. */
   readonly description: string;
   /** Gives the subscription up. */
   release(): void;

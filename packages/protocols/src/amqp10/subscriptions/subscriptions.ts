@@ -2,7 +2,8 @@
 // Qpid Broker-J's (docs/users/amqp10-subscriptions.md). Pure: attach-subscription.ts carries out the plan.
 //
 //   scope       the container-id, or none for a subscription that is global
-//   name        the link's name; up to its first `|` where the subscription is shared, so that links `s` and `s|2` share it
+//   name        the link's name; up to its first `|` where the subscription is shared, so that links `s` and `s|2`
+//               share it
 //   lifetime    durable where the source's expiry-policy is `never`
 //
 // These three identify a subscription. One that is neither shared nor durable is its link's alone.
@@ -127,7 +128,7 @@ export function describeSubscription(subscription: Subscription): string {
   return JSON.stringify(given.map(([field, text]) => [PREFIX + field, ["longstr", text]]));
 }
 
-/** What {@link describeSubscription} has written; null for the arguments of any other queue. */
+/** Parses the arguments that {@link describeSubscription} has written; null for the arguments of any other queue. */
 export function readSubscription(args: string): Subscription | null {
   if (!args.includes(PREFIX)) return null;
   const texts = new Map((JSON.parse(args) as [string, [string, string]][]).map(([name, [, text]]) => [name, text]));

@@ -1,6 +1,6 @@
 /**
- * What the reports of the management API share. They have RabbitMQ's field names. Without a
- * named virtual host, a report covers all that the user may use.
+ * The helpers that the reports of the management API share. They have RabbitMQ's field names. Without a named virtual
+ * host, a report covers all that the user may use.
  */
 
 import type { Management } from "@amqp/protocols";
@@ -40,7 +40,10 @@ export async function ofEach<T>(
   return (await Promise.all(lists)).flat();
 }
 
-/** One virtual host's part of a list. It is empty if the read fails because the virtual host was deleted meanwhile. */
+/**
+ * One virtual host's part of a list. It is empty if the read fails because the virtual host was deleted during the
+ * request.
+ */
 export async function unlessDeleted<T>(
   session: Session,
   vhost: string,
