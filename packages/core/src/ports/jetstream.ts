@@ -473,7 +473,7 @@ export interface Held {
 export interface StoredMessage {
   readonly sequence: number;
   readonly subject: string;
-  /** Set in lists: the size of its body, and what the stream stores beside the body. */
+  /** Set in lists: the size of the message's body, and what the stream stores beside the body. */
   readonly bytes?: number;
   readonly overheadBytes?: number;
 }

@@ -18,7 +18,7 @@ export interface TlsOptions {
   readonly key: string;
   /** PEM: the CA whose client certificates are accepted. It also completes the chain of `cert`. */
   readonly ca?: string;
-  /** Whether only clients with a certificate that `ca` signed may connect. */
+  /** Whether clients must present a certificate that `ca` signed. */
   readonly requireClientCertificate?: boolean;
   /** Clients may connect without a certificate, but one that they send must be signed by `ca`. */
   readonly requestClientCertificate?: boolean;
