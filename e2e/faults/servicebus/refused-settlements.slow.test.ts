@@ -6,6 +6,7 @@ import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/gateways/booted.ts";
 import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { fillReserve, LIMIT_BYTES, storedBytes } from "../../harness/servicebus/full-storage.ts";
 import {
   connect,
@@ -34,17 +35,18 @@ const OUTCOMES = {
 
 /** Starts a NATS server and a gateway, whose queue has this many messages in the session "a". */
 async function start(count: number, Properties: Record<string, unknown> = {}) {
-  const env = { NATS_URL: (await startNats()).url, AMQP_SHUTDOWN_TIMEOUT: "0" };
-  const startGateway = async () => {
+  const nats = await startNats();
+  const env = { NATS_URL: nats.url, AMQP_SHUTDOWN_TIMEOUT: "0" };
+  const startGateway = async (changed = {}) => {
     const args = ["--stream-max-bytes", `${LIMIT_BYTES}`];
-    const gateway = await startNamespace([{ Name: "jobs", Properties }], { env, args });
+    const gateway = await startNamespace([{ Name: "jobs", Properties }], { env: { ...env, ...changed }, args });
     onTestFinished(gateway.stop);
     return gateway;
   };
   const gateway = await startGateway();
   const sdk = connect(connectionString(gateway.port));
   await sdk.createSender("jobs").sendMessages(Array.from({ length: count }, (_, body) => ({ body, sessionId: "a" })));
-  return { gateway, sdk, startGateway };
+  return { gateway, sdk, startGateway, nats };
 }
 
 async function dotNet({ port }: BootedGateway) {
@@ -108,6 +110,28 @@ it("a refusal ends a lock that has moved, although its lease lasts", async () =>
   expect(await settleByToken(client, taken, "completed")).toMatchObject(LOCK_LOST);
   expect(await client.take(await client.receiver("jobs", 1, true))).toMatchObject({ deliveryCount: 1 });
 });
+
+it.for(Object.entries(OUTCOMES))(
+  "no gateway completes a message whose outcome %s NATS has failed to write",
+  async ([, outcome]) => {
+    const { gateway, startGateway, nats } = await start(1);
+    const tap = await NatsTap.start(nats.port);
+    const failing = await startGateway({ NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "2" });
+    const client = await dotNet(failing);
+    const taken = await client.take(await client.receiver("jobs", 1, true));
+    tap.intercept = ({ subject, reply }, send) => {
+      if (!subject.startsWith("amqp-sb.") || subject.startsWith("amqp-sb.$")) return false;
+      const answer = JSON.stringify({ error: { code: 500, err_code: 10_077, description: "input/output error" } });
+      if (reply !== "") send(`PUB ${reply} ${answer.length}\r\n${answer}\r\n`);
+      return true;
+    };
+    expect(await client.settle(taken, undefined, outcome)).toMatchObject({ type: "rejected" });
+    tap.intercept = () => false;
+    for (const through of [client, await dotNet(gateway)])
+      expect(await settleByToken(through, taken, "completed")).toMatchObject(LOCK_LOST);
+    expect(await countsOf(gateway)).toMatchObject({ activeMessageCount: 1 });
+  },
+);
 
 it("a refusal ends the lock of a deferred message, which stays deferred", async () => {
   const { gateway, sdk } = await start(1);
