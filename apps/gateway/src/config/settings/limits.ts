@@ -99,7 +99,8 @@ export const LIMIT_SETTINGS = group("Limit", {
     // Leaves half of a container's ten seconds for the rest of the stop.
     fallback: "5",
     type: seconds(0, 900),
-    about: "the longest time that a stopping gateway waits for consumers to finish their jobs; with 0, it waits only half a second",
+    about:
+      "the longest time that a stopping gateway waits for consumers to finish their jobs; with 0, it waits only half a second",
   },
   // AMQP 4.2.3: no peer may be offered less than frame-min-size.
   frameMax: {

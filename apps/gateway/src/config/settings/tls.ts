@@ -65,7 +65,8 @@ export const TLS_SETTINGS = group("TLS and proxy", {
     env: "AMQP_TLS_DEVELOPMENT",
     flag: "--tls-development",
     value: "NAME,...",
-    about: "creates a development CA, and a certificate for this machine and these names; with the value 1, the certificate names only this machine",
+    about:
+      "creates a development CA, and a certificate for this machine and these names; with the value 1, the certificate names only this machine",
   },
   trustedProxies: {
     env: "AMQP_TRUSTED_PROXIES",
