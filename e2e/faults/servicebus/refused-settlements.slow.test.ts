@@ -127,8 +127,9 @@ it.for(Object.entries(OUTCOMES))(
     };
     expect(await client.settle(taken, undefined, outcome)).toMatchObject({ type: "rejected" });
     tap.intercept = () => false;
-    for (const through of [client, await dotNet(gateway)])
-      expect(await settleByToken(through, taken, "completed")).toMatchObject(LOCK_LOST);
+    expect(await settleByToken(client, taken, "completed")).toMatchObject(LOCK_LOST);
+    await failing.stop();
+    expect(await settleByToken(await dotNet(gateway), taken, "completed")).toMatchObject(LOCK_LOST);
     expect(await countsOf(gateway)).toMatchObject({ activeMessageCount: 1 });
   },
 );
