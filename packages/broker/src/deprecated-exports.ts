@@ -122,10 +122,6 @@ export {
   /** @deprecated Internal to the gateway. */
   ALGORITHMS as TOKEN_ALGORITHMS,
   /** @deprecated Internal to the gateway. */
-  type AuthenticatedUser,
-  /** @deprecated Internal to the gateway. */
-  type Authenticator,
-  /** @deprecated Internal to the gateway. */
   type BindingDeclaration,
   /** @deprecated Internal to the gateway. */
   type BrowsedMessage,
@@ -205,8 +201,6 @@ export {
   readPage,
   /** @deprecated Internal to the gateway. */
   type SearchOptions,
-  /** @deprecated Internal to the gateway. */
-  type SharedProtocol,
   /** @deprecated Internal to the gateway. */
   type TakenMessage,
   /** @deprecated Internal to the gateway. */

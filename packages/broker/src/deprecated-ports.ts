@@ -12,8 +12,12 @@ import type {
   Traffic,
 } from "@amqp/core/ports";
 import type {
+  AuthenticatedUser as CompleteAuthenticatedUser,
+  Authenticator as CompleteAuthenticator,
   Protocol as CompleteProtocol,
   Services as CompleteServices,
+  Credentials,
+  LoginRefused,
   ProtocolConnection,
   Transport,
 } from "@amqp/protocols";
@@ -21,6 +25,10 @@ import type {
 export type {
   /** @deprecated Internal to the gateway. */
   Caller,
+  /** @deprecated Internal to the gateway. */
+  CompleteAuthenticatedUser,
+  /** @deprecated Internal to the gateway. */
+  CompleteAuthenticator,
   /** @deprecated Internal to the gateway. */
   CompleteClient,
   /** @deprecated Internal to the gateway. */
@@ -86,7 +94,28 @@ export interface Inspector
  * What the server provides to a protocol's connection.
  * @deprecated Internal to the gateway.
  */
-export interface Services extends WithOptional<CompleteServices, "charge" | "tokenRefused" | "userRefused"> {}
+export interface Services
+  extends WithOptional<Omit<CompleteServices, "authenticator">, "charge" | "tokenRefused" | "userRefused"> {
+  readonly authenticator: Authenticator;
+}
+
+/**
+ * Checks the credentials of clients.
+ * @deprecated Internal to the gateway.
+ */
+export interface Authenticator extends Omit<CompleteAuthenticator, "authenticate" | "serviceBusHost"> {
+  readonly serviceBusHost?: VirtualHost;
+  authenticate(credentials: Credentials): AuthenticatedUser | LoginRefused | Promise<AuthenticatedUser | LoginRefused>;
+}
+
+/**
+ * A user that has logged in, with its virtual host.
+ * @deprecated Internal to the gateway.
+ */
+export interface AuthenticatedUser extends Omit<CompleteAuthenticatedUser, "enter" | "virtualHost"> {
+  readonly virtualHost: VirtualHost;
+  enter?(vhost: string): AuthenticatedUser | undefined | Promise<AuthenticatedUser | undefined>;
+}
 
 /**
  * A wire protocol, which serves the connections that it is given.
@@ -97,12 +126,21 @@ export interface Protocol extends CompleteProtocol {
 }
 
 /**
+ * A protocol that shares a port with AMQP.
+ * @deprecated Internal to the gateway.
+ */
+export interface SharedProtocol extends Protocol {
+  /** Whether a client that begins with these bytes speaks the protocol; undefined if they are too few to tell. */
+  recognizes(octets: Buffer): boolean | undefined;
+}
+
+/**
  * The operations on a virtual host, independent of the client's protocol.
  * @deprecated Internal to the gateway.
  */
 export interface VirtualHost
   extends WithOptional<
-    Omit<CompleteVirtualHost, "inspector" | "openClient" | "rights">,
+    Omit<CompleteVirtualHost, "inspector" | "isFull" | "openClient" | "rights">,
     | "changeExchangeBinding"
     | "changeOutlet"
     | "changeSettings"
@@ -110,7 +148,6 @@ export interface VirtualHost
     | "connectionLimits"
     | "consumerTimeoutOf"
     | "discards"
-    | "isFull"
     | "isStreamQueue"
     | "leaseRestored"
     | "mayRead"
@@ -122,6 +159,7 @@ export interface VirtualHost
     | "settings"
   > {
   readonly inspector: Inspector;
+  readonly isFull?: boolean | undefined;
   readonly rights?: UserRights;
   openClient(connection?: DescribedConnection): Client;
 }

@@ -2,7 +2,17 @@
 import { expect, expectTypeOf, it } from "vitest";
 import type { Limits } from "../../protocols/src/server/limits.ts";
 import { DEFAULT_LIMITS, toCounters, upgradeLimits } from "../src/deprecated.ts";
-import type { Client, CompleteVirtualHost, UserRights, VirtualHost } from "../src/index.ts";
+import type {
+  AuthenticatedUser,
+  Authenticator,
+  Client,
+  CompleteVirtualHost,
+  ListenOptions,
+  Services,
+  SharedProtocol,
+  UserRights,
+  VirtualHost,
+} from "../src/index.ts";
 
 it("applies a change to the default limits under either name", () => {
   const changed = { waitingCommands: 2048, waitingOctets: 9 };
@@ -22,4 +32,11 @@ it("accepts a client and rights with only the members that a release required", 
   expectTypeOf<Omit<UserRights, "filterReadable">>().toExtend<NonNullable<VirtualHost["rights"]>>();
   expectTypeOf<Client>().toExtend<Parameters<CompleteVirtualHost["declareQueue"]>[0]>();
   expectTypeOf<CompleteVirtualHost>().toExtend<VirtualHost>();
+});
+
+it("accepts released virtual hosts and services where a program passes them on", () => {
+  expectTypeOf<VirtualHost>().toExtend<AuthenticatedUser["virtualHost"] & Authenticator["serviceBusHost"]>();
+  expectTypeOf<Authenticator>().toExtend<Services["authenticator"]>();
+  expectTypeOf<Services>().toExtend<Parameters<SharedProtocol["accept"]>[1]>();
+  expectTypeOf<SharedProtocol[]>().toExtend<ListenOptions["protocols"]>();
 });
