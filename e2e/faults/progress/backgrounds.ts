@@ -46,13 +46,9 @@ const retryLoop: Background = {
   async prepare(site, queue, completed) {
     const channel = await site.channel();
     const wait = `${queue}-wait`;
-    await channel.assertQueue(queue, { deadLetterExchange: "", deadLetterRoutingKey: wait });
-    await channel.assertQueue(wait, {
-      deadLetterExchange: "amq.direct",
-      deadLetterRoutingKey: queue,
-      messageTtl: 1_000,
-    });
-    await channel.bindQueue(queue, "amq.direct", queue);
+    await channel.assertQueue(queue, { deadLetterExchange: "amq.direct", deadLetterRoutingKey: wait });
+    await channel.assertQueue(wait, { deadLetterExchange: "", deadLetterRoutingKey: queue, messageTtl: 1_000 });
+    await channel.bindQueue(wait, "amq.direct", wait);
     await fill(channel, queue, this.backlog, JOB);
     return () =>
       work(site, queue, PREFETCH, (job, worker) => {

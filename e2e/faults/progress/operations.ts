@@ -132,11 +132,11 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     noSlowerThan: "confirm",
     prepare: repeated(onChannel((channel) => channel.bindExchange("amq.fanout", "amq.topic", "same"))),
   },
-  // A retry loop's dead letters pass through this exchange.
+  // A retry loop's dead letters have this exchange and key.
   unbind: {
     ...ON_BUSY,
-    async prepare(site) {
-      const [channel, key] = [await site.channel(), newName()];
+    async prepare(site, busy) {
+      const [channel, key] = [await site.channel(), `${busy}-wait`];
       await channel.bindQueue(QUIET, "amq.direct", key);
       return () => channel.unbindQueue(QUIET, "amq.direct", key);
     },

@@ -10,7 +10,7 @@ const POLICY_PATH = "policies/%2F/alternate";
 const POLICY = { pattern: "^middle$", definition: { "alternate-exchange": "inner" } };
 
 const CHANGES: Record<string, (channel: ConfirmChannel, http: Http) => Promise<unknown>> = {
-  "an unbind of their queue": (channel) => channel.unbindQueue("dead", "inner", ""),
+  "an unbind of their queue": (channel) => channel.unbindQueue("dead", "inner", "job.*"),
   "an unbind of their exchanges": (channel) => channel.unbindExchange("middle", "outer", ""),
   "the deletion of their exchange": (channel) => channel.deleteExchange("outer"),
   "the deletion of their alternate exchange": (channel) => channel.deleteExchange("inner"),
@@ -39,7 +39,7 @@ const DEATHS: Record<string, (site: Site, channel: ConfirmChannel) => Promise<vo
 
 async function declareOn(site: Site, options: object): Promise<void> {
   const channel = await site.channel(site.leader);
-  await channel.assertQueue("jobs", { deadLetterExchange: "outer", ...options });
+  await channel.assertQueue("jobs", { deadLetterExchange: "outer", deadLetterRoutingKey: "job.dead", ...options });
   await channel.get("jobs");
 }
 
@@ -50,11 +50,12 @@ describe.for([1, 2])("with %i gateways", (gateways) => {
     const http = new Http(managementUrl(site.gateway));
     const arrived: Record<string, number> = {};
     for (const [name, change] of Object.entries(CHANGES)) {
-      for (const exchange of ["outer", "middle", "inner"]) await channel.assertExchange(exchange, "fanout");
+      for (const exchange of ["outer", "middle"]) await channel.assertExchange(exchange, "fanout");
+      await channel.assertExchange("inner", "topic");
       await http.ask("PUT", POLICY_PATH, POLICY);
       await channel.bindExchange("middle", "outer", "");
       await channel.assertQueue("dead");
-      await channel.bindQueue("dead", "inner", "");
+      await channel.bindQueue("dead", "inner", "job.*");
       await DEATHS[death]?.(site, channel);
       await change(channel, http);
       // A deletion waits for the queue's dead letters.

@@ -3,8 +3,9 @@
  * queue, and then unbinds the dead-letter queue. The source queue's owner routes the dead letter a little later, and
  * would find no target.
  */
-import type { Queue, Topology } from "@amqp/topology";
-import { forEachConcurrently } from "@amqp/util";
+import type { Exchange, Queue, Topology } from "@amqp/topology";
+import { keyMatches } from "@amqp/translator";
+import { forEachConcurrently, settledOr } from "@amqp/util";
 import { mayOweDeadLetters } from "../leader/endings.ts";
 import { dropHeadLimit } from "../policies/effective.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
@@ -12,41 +13,64 @@ import type { GatewayContext } from "./context.ts";
 
 const MAX_CONCURRENT_WAITS = 256;
 
+/** Whether a change may affect the messages that reach this exchange with this routing key, or with an unknown one. */
+type Removal = (exchange: Exchange, routingKey: string | undefined) => boolean;
+
 /**
- * Resolves when the dead letters that are owed now, and may pass through an affected exchange, are stored or refused.
- * Later dead letters and those of other exchanges are not awaited.
+ * The causes of each queue's dead letters at its latest completed wait: this gateway's returned deliveries, plus the
+ * stream's last sequence if the queue can overflow. Both only rise, so an equal sum means that nothing new is owed.
  */
-export async function storeLettersThrough(
-  context: GatewayContext,
-  isAffected: (exchange: string) => boolean,
-): Promise<void> {
-  const { topology, localQueues } = context;
-  // A queue overflows without its gateways' knowledge, so only its owner can tell.
-  const mayOwe = (queue: Queue): boolean =>
-    dropHeadLimit(queue.policy) !== undefined || localQueues.find(queue.name)?.mayOweLetters === true;
+const awaitedCauses: WeakMap<Queue, number> = new WeakMap();
+
+/** Describes the removal of a binding. Its exchange may be deleted with it, and then takes its alternate along. */
+export function unbinding(source: string, bindingKey: string): Removal {
+  return ({ name, kind, autoDelete }, routingKey) =>
+    name === source && (routingKey === undefined || autoDelete || keyMatches(kind, bindingKey, routingKey));
+}
+
+/**
+ * Resolves when the dead letters that the removal may affect are stored or refused. It waits for the queues that can
+ * overflow, and for those whose messages were returned through this gateway, but not for their later dead letters.
+ */
+export async function storeLettersBefore(context: GatewayContext, removal: Removal): Promise<void> {
+  const { topology, localQueues, jetstream } = context;
+  const canOverflow = (queue: Queue): boolean => dropHeadLimit(queue.policy) !== undefined;
+  const returned = (queue: Queue): number => localQueues.find(queue.name)?.deliveries.returned ?? 0;
   const sources = [...topology.queues()].filter(
-    (queue) => mayOweDeadLetters(queue) && mayOwe(queue) && deadLetterRoute(topology, queue).some(isAffected),
+    (queue) =>
+      mayOweDeadLetters(queue) &&
+      (canOverflow(queue) || returned(queue) > 0) &&
+      deadLetterRoute(topology, queue).some((exchange) => removal(exchange, queue.policy?.deadLetter?.key)),
   );
+  const end = sources.some(canOverflow) ? await jetstream.lastSequence() : 0;
   await forEachConcurrently(sources, MAX_CONCURRENT_WAITS, async (queue) => {
-    if (topology.queue(queue.name)?.id !== queue.id) return;
-    try {
-      await localQueues.of(queue).finishDeadLetters({ timeoutMs: 0, waitsForStorage: false });
-    } catch (error) {
-      // A damaged queue must not block the commands on other objects.
-      if (!(error instanceof ConsumerMissing)) throw error;
-    }
+    const causes = returned(queue) + (canOverflow(queue) ? end : 0);
+    if (causes === awaitedCauses.get(queue) || topology.queue(queue.name)?.id !== queue.id) return;
+    await storeLetters(context, queue);
+    awaitedCauses.set(queue, causes);
+  });
+}
+
+/** A damaged queue, and an exclusive queue whose gateway has gone, must not block the commands on other objects. */
+async function storeLetters({ localQueues, gateways }: GatewayContext, queue: Queue): Promise<void> {
+  const isAbandoned = (): boolean => queue.exclusive !== null && !gateways.isAlive(queue.exclusive);
+  const storing = localQueues.of(queue).finishDeadLetters({ timeoutMs: 0, waitsForStorage: false });
+  await settledOr(storing, isAbandoned);
+  if (isAbandoned()) return;
+  await storing.catch((error: unknown) => {
+    if (!(error instanceof ConsumerMissing)) throw error;
   });
 }
 
 /** The queue's dead-letter exchange, and the exchanges behind its bindings and alternate exchanges. */
-function deadLetterRoute(topology: Topology, { policy }: Queue): string[] {
-  const exchange = policy?.deadLetter?.exchange;
-  const reached = new Set(exchange ? [exchange] : []);
+function deadLetterRoute(topology: Topology, { policy }: Queue): Exchange[] {
+  const first = policy?.deadLetter?.exchange;
+  const reached = new Set(first ? [first] : []);
   for (const name of reached) {
     const { alternate } = topology.exchange(name) ?? {};
     if (alternate !== undefined) reached.add(alternate);
     for (const { destinationType, destination } of topology.routed.from(name))
       if (destinationType === "exchange") reached.add(destination);
   }
-  return [...reached];
+  return [...reached].flatMap((name) => topology.exchange(name) ?? []);
 }
