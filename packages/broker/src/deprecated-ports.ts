@@ -16,6 +16,7 @@ import type {
   Authenticator as CompleteAuthenticator,
   Protocol as CompleteProtocol,
   Services as CompleteServices,
+  SharedProtocol as CompleteSharedProtocol,
   Credentials,
   LoginRefused,
   ProtocolConnection,
@@ -37,6 +38,8 @@ export type {
   CompleteProtocol,
   /** @deprecated Internal to the gateway. */
   CompleteServices,
+  /** @deprecated Internal to the gateway. */
+  CompleteSharedProtocol,
   /** @deprecated Internal to the gateway. */
   CompleteUserRights,
   /** @deprecated Internal to the gateway. */
