@@ -20,3 +20,7 @@ it("a length limit counts a message that was lost on its way to the backlog's re
 it("an owner that has ended schedules no checkpoint", async () => {
   expect(await simulate("2003026", "1")).toBe("0 of 1 runs failed\n");
 });
+
+it("a lane that drops its filters reads up to the stream's end before it sets them again", async () => {
+  expect(await simulate("3000610", "1")).toBe("0 of 1 runs failed\n");
+});
