@@ -9,12 +9,15 @@ import { fill, type Site } from "./site.ts";
 export const QUEUES = ["jobs0", "jobs1", "jobs2", "jobs3", "jobs4"] as const;
 export const PREFETCH = 250;
 const FLOOD_OUTSTANDING = 1_000;
+const EXPIRING = { messageTtl: 500 };
 const JOB = Buffer.alloc(1_024);
 
 export interface Background {
   readonly needsProfile?: true;
-  /** The most messages that each of its queues has at a time. */
+  /** The most messages of each queue that an operation may have to wait for. */
   readonly backlog: number;
+  /** Expired messages pile up, so all that were published before an operation may be its backlog. */
+  readonly fallsBehind?: boolean;
   /** The publishes of each queue that await their confirms. They wait for the disk outside the gateway's window. */
   readonly outstanding?: number;
   /** The backlog is ready in the queue, and waits for slow workers. A purge or deletion must not deliver it first. */
@@ -93,26 +96,32 @@ const workersThatKeepUp: Background = {
   },
 };
 
-const flood: Background = {
-  backlog: 4_000,
-  outstanding: FLOOD_OUTSTANDING,
-  async prepare(site, queue, completed) {
-    const channel = await site.channel();
-    await channel.assertQueue(queue, { messageTtl: 500 });
-    // The operations wait for the disk. Transient messages do not, so their number would measure the disk's speed.
-    const options = { persistent: true };
-    const publish = (): void =>
-      unlessClosed(() =>
-        channel.sendToQueue(queue, JOB, options, (error) => {
-          completed();
-          if (!error) publish();
-        }),
-      );
-    return async () => {
-      for (let outstanding = 0; outstanding < FLOOD_OUTSTANDING; outstanding++) publish();
-    };
-  },
-};
+/** Most messages of a flood expire, so that it does not fill the disk. */
+function flood({ isExpiring }: { readonly isExpiring: boolean }): Background {
+  const target = (queue: string, sent: number) => (isExpiring || sent % 10 === 0 ? queue : `${queue}-expiring`);
+  return {
+    fallsBehind: isExpiring,
+    backlog: 4_000,
+    outstanding: FLOOD_OUTSTANDING,
+    async prepare(site, queue, completed) {
+      const channel = await site.channel();
+      await channel.assertQueue(queue, isExpiring ? EXPIRING : {});
+      await channel.assertQueue(`${queue}-expiring`, EXPIRING);
+      let sent = 0;
+      // The operations wait for the disk. Transient messages do not, so their number would measure the disk's speed.
+      const publish = (): void =>
+        unlessClosed(() =>
+          channel.sendToQueue(target(queue, sent++), JOB, { persistent: true }, (error) => {
+            completed();
+            if (!error) publish();
+          }),
+        );
+      return async () => {
+        for (let outstanding = 0; outstanding < FLOOD_OUTSTANDING; outstanding++) publish();
+      };
+    },
+  };
+}
 
 const dueMessages: Background = {
   needsProfile: true,
@@ -182,7 +191,8 @@ export const BACKGROUNDS = {
   "a retry loop": retryLoop,
   "dead letters into a stream queue": deadLettersIntoStream,
   "workers that keep up": workersThatKeepUp,
-  "a flood": flood,
+  "a flood": flood({ isExpiring: false }),
+  "a flood of expiring messages": flood({ isExpiring: true }),
   "due messages": dueMessages,
   "a shovel": shovel,
   transactions,

@@ -203,20 +203,6 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       };
     },
   },
-  backup: {
-    // The announced exception: a backup must reach the stream's end, and fails after a minute without getting closer.
-    rounds: Number.POSITIVE_INFINITY,
-    async prepare({ natsUrl }) {
-      // Loads the program, which is not the broker's work.
-      await runCommand(["--version"]);
-      return async () => {
-        const folder = join(temporaryFolder("amqp-backup"), "backup");
-        const { code, err } = await runCommand(["backup", folder], { NATS_URL: natsUrl });
-        // A copy that cannot catch up is an answer too, which the manual announces.
-        if (code !== 0) expect(err).toContain("grows faster than it can be copied");
-      };
-    },
-  },
   purge: {
     ...ON_BUSY,
     removes: true,
@@ -233,6 +219,21 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     prepare: onChannel(async (channel, busy) => (await channel.deleteQueue(busy)).messageCount),
   },
   "delete over AMQP 1.0": { ...ON_BUSY, removes: true, prepare: onManagement((busy) => ["DELETE", `/queues/${busy}`]) },
+  // A backup can take a minute, in which a flood's queues grow far beyond their stated backlog.
+  backup: {
+    // The announced exception: a backup must reach the stream's end, and fails after a minute without getting closer.
+    rounds: Number.POSITIVE_INFINITY,
+    async prepare({ natsUrl }) {
+      // Loads the program, which is not the broker's work.
+      await runCommand(["--version"]);
+      return async () => {
+        const folder = join(temporaryFolder("amqp-backup"), "backup");
+        const { code, err } = await runCommand(["backup", folder], { NATS_URL: natsUrl });
+        // A copy that cannot catch up is an answer too, which the manual announces.
+        if (code !== 0) expect(err).toContain("grows faster than it can be copied");
+      };
+    },
+  },
   // This one must be the last.
   "orderly stop": {
     rounds: 100,

@@ -12,6 +12,8 @@ import { openSite, type Settings, type Site } from "./site.ts";
 const WINDOW_MESSAGES = 4_000;
 /** How often a background may turn its backlog over while an operation waits for that backlog. */
 const BACKLOG_TURNS = 3;
+/** A flood publishes about three messages for each one that is removed, and a new owner begins a request again. */
+const FLOOD_TURNS = 20;
 const REPEATS = 9;
 
 interface Row {
@@ -46,11 +48,18 @@ const REPORTED: readonly Row[] = [
     settings: { profile: "hip", distanceMs: 10, gateways: 1, env: { AMQP_STREAM_MAX_BYTES: "100MiB" } },
     operations: ["commit over AMQP 1.0"],
   },
+  {
+    background: "a flood of expiring messages",
+    settings: { profile: "hip", distanceMs: 5, gateways: 2 },
+    operations: ["count"],
+  },
 ];
 
 /** Draws settings for each operation beside that background. Operations with the same settings share their gateways. */
 function drawRows(name: Row["background"]): Row[] {
   const background: Background = BACKGROUNDS[name];
+  // The backlog of such a background would multiply with each operation of a row.
+  if (background.fallsBehind) return [];
   const random = randomOf(SAMPLE, name);
   const pairs = Object.entries(OPERATIONS).map(([operation, { needsProfile }]) => {
     const profile = needsProfile || background.needsProfile ? "rabbitmq" : random.pick(["hip", "rabbitmq"] as const);
@@ -67,6 +76,10 @@ function drawRows(name: Row["background"]): Row[] {
 class Meter {
   #completed = 0;
   readonly #marks: Set<{ readonly at: number; reached(): void }> = new Set();
+
+  get total(): number {
+    return this.#completed;
+  }
 
   readonly completed = (): void => {
     this.#completed++;
@@ -98,9 +111,11 @@ async function start(site: Site, background: Background): Promise<Meter> {
   return meter;
 }
 
-function limitOf({ rounds, awaitsBacklog }: Operation, { backlog, outstanding = 0 }: Background): number {
+function limitOf({ rounds, awaitsBacklog }: Operation, background: Background, accepted: number): number {
+  const { backlog, outstanding = 0, fallsBehind } = background;
   const perRound = WINDOW_MESSAGES + QUEUES.length * outstanding;
-  return rounds * perRound + (awaitsBacklog ? BACKLOG_TURNS * QUEUES.length * backlog : 0);
+  const forBacklog = fallsBehind ? FLOOD_TURNS * accepted : BACKLOG_TURNS * QUEUES.length * backlog;
+  return rounds * perRound + (awaitsBacklog ? forBacklog : 0);
 }
 
 const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1] ?? 0;
@@ -119,7 +134,7 @@ it.for(rows.map((row) => [row.title, row] as const))("%s", { timeout: 600_000 },
   const measureOf = async (name: string) => {
     const operation = OPERATIONS[name] as Operation;
     const run = await operation.prepare(site, (operation.removes && removable.pop()) || kept);
-    return () => meter.measure(name, run, limitOf(operation, background));
+    return () => meter.measure(name, run, limitOf(operation, background, meter.total));
   };
   for (const name of row.operations) {
     const { removes, repeats, noSlowerThan } = OPERATIONS[name] as Operation;
