@@ -99,7 +99,7 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
     "set max_file",
     "without authentication",
     "well-known key",
-    "renew it",
+    "renew the certificate",
   ])
     expect(open).toMatch(new RegExp(`^warning .*${risk}`, "m"));
   const synced = check({ AMQP_USER: "admin:change-me", AMQP_SYNC: "always", AMQP_PROFILE: "rabbitmq" });
@@ -110,7 +110,7 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
   const exposed = { ...careless, AMQP_USER: "admin:change-me", AMQP_MANAGEMENT_PORT: "0" };
   const gateway = await startGateway({ env: exposed, args: ["--tls-port", "0"] });
   const shown = await new Http(managementUrl(gateway), exposed.AMQP_USER).get("check");
-  for (const risk of ["only one replica: use three", "set max_file", "well-known key", "renew it"])
+  for (const risk of ["only one replica: use three", "set max_file", "well-known key", "renew the certificate"])
     expect(shown).toContainEqual(expect.objectContaining({ state: "warning", text: expect.stringContaining(risk) }));
   await gateway.stop();
 });
