@@ -69,6 +69,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "record-removed": [["retention/spared.ts", "await view.safelySettledTo(", "settledTo("]],
   "rollback-trims": [["host/open-gateway.ts", "gateway.leader.rolledBack()", "undefined"]],
   "level-unknown": [["reader/reader-storage.ts", "lane?.lag === 0)", "true)"]],
+  "level-behind": [["owner/reads.ts", "if (hasHead) storage.level.expect(last);", ""]],
   "mode-first": [["leader/conversion.ts", "await this.#checkpoint(queue);", ""]],
   "slice-overtaken": [["owner/owner.ts", " || this.#gateways.areSlicing", ""]],
   "slice-unpaced": [["client/deliveries.ts", "this.#owner.paceSlices();", ""]],

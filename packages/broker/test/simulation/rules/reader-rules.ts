@@ -4,11 +4,35 @@ import { deepStrictEqual, ok } from "node:assert";
 import "./allowance-laws.ts";
 import type { Received } from "../client.ts";
 import { prepare } from "../prepare.ts";
-import { EXCHANGE, type Site } from "../site.ts";
+import { EXCHANGE, type Settings, type Site } from "../site.ts";
 import { setLimit } from "../source.ts";
 import { random, sleep, until } from "../time.ts";
 
 const stored = ({ nats }: Site) => nats.messages.filter(({ subject }) => !subject.includes("$")).length;
+
+/** The owner has the head of both priority levels, and NATS is slow to deliver a second urgent message. */
+async function consumeBehindSlowNats(settings: Settings) {
+  const { site, client, connect, handle } = await prepare({ policy: { maxPriority: 1 } }, settings);
+  await client.publish("", "work", 1);
+  await client.consume("work", 1, () => undefined);
+  await handle("-");
+  await client.publish("", "work", 1);
+  await sleep(100);
+  const slow = [...site.nats.cursors, ...site.nats.consumers.values()].map(
+    ({ model }) => [model, model.serve] as const,
+  );
+  for (const [model] of slow) model.serve = () => undefined;
+  await connect().publish("", "work", 1);
+  const keys: string[] = [];
+  await client.consume("work", 10, ({ seen }) => keys.push(seen.routingKey));
+  await sleep(100);
+  for (const [model, serve] of slow) {
+    model.serve = serve;
+    model.serve();
+  }
+  await sleep(1_000);
+  deepStrictEqual(keys, ["work", "work", "key"]);
+}
 
 /** The follower consumes from its queue among other traffic, until its lane has filters. */
 async function filterLane(keys: readonly string[] = []) {
@@ -208,6 +232,12 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     await sleep(5_000);
     deepStrictEqual(keys.slice(0, 3), ["work", "work", "key"]);
   },
+
+  "level-behind: a new consumer waits for an urgent message that another gateway has confirmed": () =>
+    consumeBehindSlowNats({}),
+
+  "level-behind-replicated: so does the new consumer of a replicated queue": () =>
+    consumeBehindSlowNats({ replicatesClassicQueues: true }),
 
   "mode-first: a conversion to the reader stores what only the consumer knew": async () => {
     const { site, handle, restartAll, remaining } = await prepare({}, { replicatesClassicQueues: true });

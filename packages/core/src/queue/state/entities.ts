@@ -99,6 +99,8 @@ export class Level {
   position: number = 0;
   /** The stream may have a message above the position, so lower levels wait. */
   hasMore: boolean = true;
+  /** See {@link expect}; zero once the stream has been searched up to there. */
+  expectedUpTo: number = 0;
   /** JetStream's count of the messages behind the latest arrival. */
   pending: number = 0;
   /** How many ready messages the running operations need. */
@@ -187,7 +189,18 @@ export class Level {
    */
   announced(pending: number, { isWatching }: { isWatching: boolean }): void {
     this.pending = pending;
-    this.hasMore = pending > 0 || !isWatching;
+    this.hasMore = pending > 0 || !isWatching || this.position < this.expectedUpTo;
+  }
+
+  /** Messages up to that sequence may be on their way, so the level has more until a later one arrives. */
+  expect(upTo: number): void {
+    this.expectedUpTo = Math.max(this.expectedUpTo, upTo);
+    this.hasMore ||= this.position < upTo;
+  }
+
+  /** Every message up to that sequence has arrived. */
+  searched(upTo: number): void {
+    if (upTo >= this.expectedUpTo) this.expectedUpTo = 0;
   }
 
   /** An operation needs so many ready messages; a negative count when it ends. */
