@@ -82,6 +82,9 @@ it("an unroutable message that a NATS consumer gets is listed as kept, and raise
   await publish(channel, "read", "early", "m");
   await addConsumer("reader", "amqp.read.early", "amqp.read.order.>");
   await site.setOutlet("behind", { exchange: "behind" });
+  // The list compares times in milliseconds.
+  const createdBy = Date.now();
+  await expect.poll(() => Date.now()).toBeGreaterThan(createdBy);
   for (const key of ["order.craeted", "far", "other"]) await publish(channel, "read", key, "m");
   const discards = (await site.http.get("discards?exchange=read")).toReversed();
   expect(discards).toMatchObject([
