@@ -123,9 +123,14 @@ export class Lane<Member> {
     return this.bodies.readsBodies || this.wanting.size <= 1 ? 1 : KEPT_WINDOWS;
   }
 
+  /** Whether no message followed the latest one, and an open request would tell of a new one. */
+  get isAtEnd(): boolean {
+    return this.lag === 0 && this.reader.isListening;
+  }
+
   /** Whether the lane has read the whole stream, and gets each new message at once. */
   get followsEnd(): boolean {
-    return this.lag === 0 && this.#filters === undefined && this.reader.isListening;
+    return this.isAtEnd && this.#filters === undefined;
   }
 
   /**

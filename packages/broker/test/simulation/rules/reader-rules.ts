@@ -223,14 +223,19 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
 
   "level-unknown: a priority level whose contents are unknown blocks the lower ones": async () => {
     setLimit("reader/lane.ts WINDOW_BYTES", 1);
-    const { client, handle } = await prepare({ policy: { maxPriority: 1 } });
-    await client.publish("", "work", 1);
-    await handle("-".repeat(100));
-    await client.publish("", "work", 1);
+    const { client, connect, handle } = await prepare({ policy: { maxPriority: 1 } });
     const keys: string[] = [];
-    await client.consume("work", 200, ({ seen }) => keys.push(seen.routingKey));
+    await client.consume("work", 5, ({ seen }) => keys.push(seen.routingKey));
+    await handle("-".repeat(10));
+    ok(await until(() => keys.length === 5, 5_000));
+    // Three urgent messages fill what the level reads ahead, so its lane stops before the fourth.
+    for (let count = 0; count < 3; count++) await client.publish("", "work", 1);
+    await handle("-".repeat(100));
+    await connect().publish("", "work", 1);
     await sleep(5_000);
-    deepStrictEqual(keys.slice(0, 3), ["work", "work", "key"]);
+    for (const message of [...client.held]) client.settle(message, "ack");
+    await sleep(5_000);
+    deepStrictEqual(keys.slice(5), ["work", "work", "work", "work", "key"]);
   },
 
   "level-behind: a new consumer waits for an urgent message that another gateway has confirmed": () =>
