@@ -13,7 +13,7 @@ import type { LeaderContext } from "./context.ts";
  * A closing connection or a declaration of the same name may wait for the count, so this is less than either of them
  * waits.
  */
-const COUNT_TIMEOUT_MS = 1_000;
+export const COUNT_TIMEOUT_MS = 1_000;
 
 /** A number of messages; null if it is unknown. */
 export type Leftovers = number | null;
@@ -27,7 +27,7 @@ export async function leftoversOf(
 }
 
 /**
- * Counts a queue that can have no owner. Without a consumer in NATS, only its owner knew which messages were
+ * Counts a queue without asking an owner. Without a consumer in NATS, only its owner knew which messages were
  * acknowledged.
  */
 export async function countUnowned(context: LeaderContext, queue: Queue): Promise<Leftovers> {

@@ -13,6 +13,7 @@ import { Queues } from "../../src/leader/queues.ts";
 import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/repair/consumer-restorer.ts";
 import { Repair } from "../../src/leader/repair/repair.ts";
 import { createStream, deleteOrphanStreams } from "../../src/leader/stream-queues.ts";
+import type { QueueSpec } from "../../src/ports/specs.ts";
 import { ConsumerMissing } from "../../src/storage/consumer-state.ts";
 import { extend, type Leader, leader, PROOF, QUEUE } from "./context.ts";
 
@@ -90,6 +91,31 @@ describe("the broker's deletion of a queue", () => {
     const context = leader(fields);
     await act(queuesOf(context));
     expect(context.topology.removeQueue.mock.calls.length > 0).toBe(isDeleted);
+  });
+});
+
+describe("a closed connection's exclusive queues", () => {
+  const exclusive = { connection: "owner", replica: "self" };
+
+  it("ask no further owner for a count after their shared timeout", async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const context = leader({ exclusive });
+    context.count.mockReturnValue(new Promise(() => undefined));
+    const names = Array.from({ length: 1_000 }, (_, at) => `q${at}`);
+    const deletion = queuesOf(context).deleteOwned("owner", names);
+    await vi.runAllTimersAsync();
+    await deletion;
+    expect(context.topology.removeQueue.mock.calls.length).toBeGreaterThanOrEqual(names.length);
+    expect(context.count.mock.calls.length).toBeLessThan(100);
+  });
+
+  it.for([false, true])("give way to a declaration unless the connection is open (%s)", async (isOpen) => {
+    const context = { ...leader({ exclusive }), isConnected: () => isOpen, profile: {} };
+    extend(context, "gateways", { presentId: () => "self", isAlive: () => true });
+    const spec = fake<QueueSpec>({ name: "q", type: "classic", exclusive: true, durable: false, autoDelete: false });
+    await queuesOf(context).declare({ connection: "next", replica: "self" }, spec);
+    expect(context.topology.removeQueue.mock.calls.length > 0).toBe(!isOpen);
   });
 });
 
