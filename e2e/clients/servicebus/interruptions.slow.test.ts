@@ -116,9 +116,8 @@ for (const [name, { reason, start }] of Object.entries(SDKS))
         await expectOk(`connect ${connectionString(full.port)}`, open, "receive");
         // Python's version 7.14 does not wait for the answer.
         expect.soft(await step("dead-letter")).toMatch(name === "Python" ? "ok" : "the storage is full");
-        // The refusal has ended the lock, so a client that ignores it deletes nothing. Java's SDK would wait two
-        // minutes for its own timeout.
-        if (name !== "Java") await step("complete");
+        // The refusal has ended the lock, so a client that ignores it deletes nothing.
+        await step("complete");
         expect(await countMessages(full, queue)).toBe(1);
         await expectOk("receive", "complete");
         await expect.poll(() => countMessages(full, queue)).toBe(0);

@@ -187,6 +187,19 @@ it("a session's refused delivery takes no completion, and is settled later", asy
   expect(await countsOf(gateway)).toMatchObject({ activeMessageCount: 1 });
 });
 
+// The real SDK stalls only if its second settlement wins a race within the SDK.
+it.for(Object.entries(OUTCOMES))("Java learns of a refused outcome %s before it is settled", async ([, outcome]) => {
+  const { gateway } = await start(1);
+  await fillReserve(gateway, NO_RECORDS);
+  const properties = fields({ product: "azure-messaging-servicebus" });
+  const client = await Transactor.connect(gateway.port, putToken(gateway.port), { properties });
+  onTestFinished(() => client.destroy());
+  const link = await client.receiver("jobs", 1, true);
+  expect(await client.settle(await client.take(link), undefined, outcome)).not.toMatchObject({ type: outcome.type });
+  expect(link.unsettled).toBe(1);
+  await expect.poll(() => link.unsettled).toBe(0);
+});
+
 it("a refused commit ends the lock of its dead letter, and not that of its completion", async () => {
   const { gateway } = await start(2);
   await fillReserve(gateway, NO_RECORDS);
