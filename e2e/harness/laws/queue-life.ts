@@ -200,8 +200,12 @@ class Play {
       await session.declare(this.#target, {});
     });
     if (!isGone) throw new Error(`${name} was not deleted by ${this.#ending}`);
+    let consumedAt = Number.POSITIVE_INFINITY;
     await this.#repeat(async (session) => {
       if (life.copies.length === 0) return;
+      // The consumer of a failed attempt may have been the last one of an auto-delete queue.
+      if (this.#ending === "auto-delete") life.endingAt = Math.min(life.endingAt, consumedAt);
+      consumedAt = stage.now();
       const queues = (await session.exists(name)) ? [name, this.#target] : [this.#target];
       for (const queue of queues) await session.consume(queue, 500, (message) => this.#collect(queue, message));
       await this.#until(async () => {
