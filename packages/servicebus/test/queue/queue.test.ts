@@ -108,6 +108,23 @@ it("is gone after its transaction was committed, though nobody was told and its 
   await until(async () => (await store.browse(queue.all, 1, 1)).length === 0);
 });
 
+it("keeps its lock no longer than before a failed commit, if NATS confirms no renewal", async () => {
+  const [gateway] = gateways;
+  const { settlement } = gateway.queue;
+  await gateway.send("locked");
+  const { held } = await gateway.receive();
+  vi.spyOn(gateway.store.consumers, "renew").mockReturnValue(new Promise(() => undefined));
+  settlement.suspend(held);
+  const clock = vi.spyOn(performance, "now").mockReturnValue(held.until - 1_000);
+  onTestFinished(() => clock.mockRestore());
+  settlement.resume(held);
+  const wasLocked = settlement.isLocked(held);
+  clock.mockReturnValue(held.until + 1);
+  const isLocked = settlement.isLocked(held);
+  clock.mockRestore();
+  expect([wasLocked, isLocked]).toEqual([true, false]);
+});
+
 it.for(["first", "second"])(
   "keeps its sequence number while it is deferred, in the %s search for skipped messages",
   async (search) => {
