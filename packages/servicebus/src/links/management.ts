@@ -97,7 +97,10 @@ function sessionsOf({ body }: Request, { node, connection }: ManagementOptions):
 async function runOrFail(request: Request, options: ManagementOptions): Promise<Answer> {
   try {
     const running = run(request, options);
-    return await (OPERATIONS[request.operation] === receiveBySequenceNumber ? options.jobs.during(running) : running);
+    const operation = OPERATIONS[request.operation];
+    // A renewal adopts the lock if no gateway holds it.
+    const mayLock = operation === receiveBySequenceNumber || operation === renewLock;
+    return await (mayLock ? options.jobs.during(running) : running);
   } catch (error) {
     if (options.connection.signal?.aborted === true)
       return { status: 503, description: "the connection has ended", condition: ErrorCondition.INTERNAL_ERROR };

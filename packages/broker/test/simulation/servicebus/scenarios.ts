@@ -1,6 +1,6 @@
 // Runs that make a known fault likely. A title's prefix is that fault's name in planted.ts.
 import { CLOCK_RULES } from "./clock-rules.ts";
-import { adoptBesideOutdatedHolder } from "./outdated-holder.ts";
+import { adoptBesideOutdatedHolder, adoptDuringStop } from "./moving-locks.ts";
 import { randomRun } from "./run.ts";
 
 const JOBS = { applications: ["jobs"], gateways: 2, lockMs: 20_000, hasLongOutage: false };
@@ -33,6 +33,7 @@ export const SCENARIOS: Record<string, () => Promise<void>> = {
     randomRun({ ...JOBS, applications: ["prefetch", "ballast"], faults: ["pause"], faultMs: [50] }),
   "retries-unpaced: kept messages do not starve live ones": () =>
     randomRun({ ...JOBS, applications: ["backlog"], faults: ["pause"], faultMs: [50] }),
+  "a stop waits for a lock that is moving to its gateway": adoptDuringStop,
   "a lock moves to a gateway that still has an earlier one": () => adoptBesideOutdatedHolder("outdated"),
   "a lock moves although another gateway still has an earlier one": () => adoptBesideOutdatedHolder("third"),
 };
