@@ -108,6 +108,18 @@ it("is gone after its transaction was committed, though nobody was told and its 
   await until(async () => (await store.browse(queue.all, 1, 1)).length === 0);
 });
 
+it("stays deferred if a gateway that had lost it abandons it afterwards", async () => {
+  const [absent, other] = gateways;
+  await absent.send("deferred");
+  const { held } = await absent.receive();
+  absent.store.consumers.nak(held.ackSubject ?? "", 0);
+  const again = await other.receive();
+  await other.queue.settlement.settle(again.held, { ...ABANDONED, undeliverableHere: true });
+  await absent.queue.records.refresh();
+  const isApplied = await absent.queue.settlement.settle(held, ABANDONED);
+  expect([isApplied, (await other.queue.records.read(held.sequence))?.state]).toEqual([false, "deferred"]);
+});
+
 it("keeps its lock no longer than before a failed commit, if NATS confirms no renewal", async () => {
   const [gateway] = gateways;
   const { settlement } = gateway.queue;
