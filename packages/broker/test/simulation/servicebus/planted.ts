@@ -27,8 +27,8 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
   "token-unvoided": [["queue/settlement.ts", "await this.#store.voidedTokens.add(token, { hasLease })", "true"]],
   "token-unshared": [["nats/voided-tokens.ts", "return this.#write();", "return Promise.resolve(true);"]],
   "refusal-unsettled": [
-    ["links/outcomes.ts", " && this.#session !== undefined) {", ") {"],
-    ["links/outcomes.ts", 'delivery.settle({ type: "rejected", error }), SESSION', "undefined, SESSION"],
+    ["links/outcomes.ts", " && this.#session !== undefined);", ");"],
+    ["links/outcomes.ts", "delivery.settle(answer), SETTLEMENT", "undefined, SETTLEMENT"],
   ],
   "retries-unpaced": [["queue/settlement.ts", "kept.nextDelayMs(cause, sequence)", "10_000"]],
 };
