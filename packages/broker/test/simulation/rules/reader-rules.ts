@@ -238,10 +238,9 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual(keys.slice(5), ["work", "work", "work", "work", "key"]);
   },
 
-  "level-behind: a new consumer waits for an urgent message that another gateway has confirmed": () =>
-    consumeBehindSlowNats({}),
+  "a new consumer waits for an urgent message that another gateway has confirmed": () => consumeBehindSlowNats({}),
 
-  "level-behind-replicated: so does the new consumer of a replicated queue": () =>
+  "level-behind: the new consumer of a replicated queue waits for a confirmed urgent message": () =>
     consumeBehindSlowNats({ replicatesClassicQueues: true }),
 
   "mode-first: a conversion to the reader stores what only the consumer knew": async () => {
