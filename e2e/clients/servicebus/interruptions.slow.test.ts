@@ -2,6 +2,7 @@
 // same steps.
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import {
   ServiceBusAdministrationClient,
@@ -102,6 +103,8 @@ for (const [name, { reason, start }] of Object.entries(SDKS))
       await expectOk(`connect ${connectionString(balancer.port)}`, "open jobs", "receive");
       gateway = other;
       await stop();
+      // Java's SDK drops a settlement that starts while it handles the close, as the manual says.
+      if (name === "Java") await sleep(2_000);
       await expectOk("complete");
       await expect.poll(() => countMessages(other, "jobs")).toBe(0);
     });
