@@ -100,6 +100,8 @@ export class Link {
   isUp = true;
   generation = 0;
   stalledUntil = 0;
+  /** Until then, the frames that this gateway sends to other ones are lost. */
+  losesFramesUntil = 0;
   #downUntil = 0;
   #hasRestarted = false;
 

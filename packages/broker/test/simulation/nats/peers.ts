@@ -70,7 +70,8 @@ export function bucketOf(nats: Nats, link: Link, prefix = ""): Bucket {
 
 const asJson = (value: unknown) => (value === undefined ? value : JSON.parse(JSON.stringify(value)));
 
-export function rpcOf(nats: Nats, { served, publishing }: Link): GatewayRpc {
+export function rpcOf(nats: Nats, own: Link): GatewayRpc {
+  const { served, publishing } = own;
   let id = "";
   const linkOf = (gateway: string) => nats.links.find((link) => link.isUp && link.served.has(gateway));
   return {
@@ -96,7 +97,7 @@ export function rpcOf(nats: Nats, { served, publishing }: Link): GatewayRpc {
     },
     send: (gateway, frame) =>
       publishing.up(() => {
-        if (nats.losesFrame()) return;
+        if (time.now < own.losesFramesUntil || nats.losesFrame()) return;
         const other = linkOf(gateway);
         other?.publishing.down(() => other.served.get(gateway)?.receive?.(frame));
       }),
