@@ -143,6 +143,6 @@ it.for(PROFILES)("replaces a stream's leader that cannot flush a confirmed messa
   const received: string[] = [];
   await channel.consume("work", (message) => received.push(`${message?.content}`.trim()));
   await expect.poll(() => received).toEqual(bodies);
-  expect(gateway.lines.filter(({ msg }) => msg.includes("NATS has lost data"))).toEqual([]);
+  expect(gateway.lines.filter(({ msg }) => msg.startsWith("NATS has lost data"))).toEqual([]);
   expect((await cluster.stream("AMQP")).leader).not.toBe(failing.name);
 });

@@ -14,20 +14,25 @@ const MAX_CONCURRENT_MOVES = 64;
 /** Nobody answers for a consumer during its election, which must not hold up the others. */
 const MOVE_TIMEOUT_MS = 500;
 
+/** The member that should replace a stream's leader on one of these servers, if there is one. */
+export function successorOf({ cluster }: StreamInfo, servers: readonly string[]): string | undefined {
+  if (!servers.includes(cluster?.leader ?? "")) return undefined;
+  const heard = (cluster?.replicas ?? []).filter(isHeard).map(({ name = "" }) => name);
+  return heard.sort().find((name) => !servers.includes(name));
+}
+
 /**
  * Asks a stream's leader on one of these servers to hand over to another member. Resolves to that member, if it has
  * asked.
  */
 export async function moveLeaderOff(
   requests: Requests,
-  { config, cluster }: StreamInfo,
+  info: StreamInfo,
   servers: readonly string[],
 ): Promise<string | undefined> {
-  if (!servers.includes(cluster?.leader ?? "")) return undefined;
-  const heard = (cluster?.replicas ?? []).filter(isHeard).map(({ name = "" }) => name);
-  const preferred = heard.sort().find((name) => !servers.includes(name));
+  const preferred = successorOf(info, servers);
   if (preferred !== undefined)
-    await requests.write(`STREAM.LEADER.STEPDOWN.${config.name}`, { placement: { preferred } });
+    await requests.write(`STREAM.LEADER.STEPDOWN.${info.config.name}`, { placement: { preferred } });
   return preferred;
 }
 

@@ -5,7 +5,8 @@
  */
 
 import type { StreamInfo } from "../api/answers.ts";
-import { moveConsumerLeaders, moveLeaderOff } from "../api/leaders.ts";
+import { isJetStreamFailure } from "../api/errors.ts";
+import { moveConsumerLeaders, moveLeaderOff, successorOf } from "../api/leaders.ts";
 import type { Requests } from "../api/requests.ts";
 import type { Log } from "../log.ts";
 
@@ -25,8 +26,14 @@ export async function replaceShrunkLeader(
   const { leader = "", leader_since: since = "" } = info.cluster ?? {};
   const isSameTerm = Date.parse(info.ts ?? "") - Date.parse(since) > ageMs;
   if (!isSameTerm || info.state.last_seq >= seen.sequence) return;
-  const successor = await moveLeaderOff(requests, info, [leader]);
+  const successor = successorOf(info, [leader]);
   if (successor === undefined) return;
+  try {
+    await moveLeaderOff(requests, info, [leader]);
+  } catch (error) {
+    // The leader may have stepped down without an answer in time, and the replacement is not repeated.
+    if (!(isJetStreamFailure(error) && error.timeout)) throw error;
+  }
   log.error(
     { stream, server: leader },
     `the NATS server ${leader} has failed to write its copy of the stream ${stream}, and ${successor} takes over: check the disk of ${leader}, and restart it`,
