@@ -91,7 +91,7 @@ describe("events from NATS", () => {
     nats.publish("picky.large", Buffer.alloc(nats.info?.max_payload ?? 0));
     nats.publish("picky.fine", "fine");
     await expect.poll(() => textsOf(received)).toEqual(["fine"]);
-    expect(await stateOf(http(), "picky")()).toMatchObject({ state: "running", forwarded: 1, failed: 2 });
+    await expect.poll(stateOf(http(), "picky")).toMatchObject({ state: "running", forwarded: 1, failed: 2 });
     expect(await warningOf("picky")()).toMatchObject({ remedy: "raise max_payload of NATS" });
   });
 
