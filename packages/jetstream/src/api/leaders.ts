@@ -31,9 +31,13 @@ export async function moveLeaderOff(
   servers: readonly string[],
 ): Promise<string | undefined> {
   const preferred = successorOf(info, servers);
-  if (preferred !== undefined)
-    await requests.write(`STREAM.LEADER.STEPDOWN.${info.config.name}`, { placement: { preferred } });
+  if (preferred !== undefined) await moveLeaderTo(requests, info.config.name, preferred);
   return preferred;
+}
+
+/** Asks a stream's leader to hand over to that server. */
+export async function moveLeaderTo(requests: Requests, stream: string, preferred: string): Promise<void> {
+  await requests.write(`STREAM.LEADER.STEPDOWN.${stream}`, { placement: { preferred } });
 }
 
 /**

@@ -5,8 +5,8 @@
  */
 
 import type { StreamInfo } from "../api/answers.ts";
-import { isJetStreamFailure } from "../api/errors.ts";
-import { moveConsumerLeaders, moveLeaderOff, successorOf } from "../api/leaders.ts";
+import { isUnanswered } from "../api/errors.ts";
+import { moveConsumerLeaders, moveLeaderTo, successorOf } from "../api/leaders.ts";
 import type { Requests } from "../api/requests.ts";
 import type { Log } from "../log.ts";
 
@@ -29,10 +29,10 @@ export async function replaceShrunkLeader(
   const successor = successorOf(info, [leader]);
   if (successor === undefined) return;
   try {
-    await moveLeaderOff(requests, info, [leader]);
+    await moveLeaderTo(requests, stream, successor);
   } catch (error) {
     // The leader may have stepped down without an answer in time, and the replacement is not repeated.
-    if (!(isJetStreamFailure(error) && error.timeout)) throw error;
+    if (!isUnanswered(error)) throw error;
   }
   log.error(
     { stream, server: leader },
