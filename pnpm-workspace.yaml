@@ -24,4 +24,11 @@ allowBuilds:
   # Its script only builds from source on request.
   "@parcel/watcher": false
 # scripts/run.mjs brings the pinned pnpm; pnpm must not go looking for another.
-managePackageManagerVersions: false
+pmOnFail: ignore
+# It also decides what is installed: `npm start` leaves out the development tools.
+verifyDepsBeforeRun: false
+
+# The tests give their connections to the KV client, so it must have the same version of the core.
+overrides:
+  "@nats-io/kv>@nats-io/jetstream": 3.5.0
+  "@nats-io/kv>@nats-io/nats-core": 3.5.0

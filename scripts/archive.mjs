@@ -131,7 +131,7 @@ function addLicences(target, nodeLicence) {
 async function startOnce(target, env) {
   const launcher = join(target, LAUNCHER);
   const child = spawn(IS_WINDOWS ? `"${launcher}" test-broker` : launcher, IS_WINDOWS ? [] : ["test-broker"], {
-    env: { ...env, NATS_SERVER_BIN: "", NODE_OPTIONS: "" },
+    env: { ...env, NATS_SERVER_BIN: "" },
     shell: IS_WINDOWS,
   });
   const [exited, log] = [once(child, "exit"), child.stderr.toArray()];

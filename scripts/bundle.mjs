@@ -22,7 +22,7 @@ await build({
   packages: "external",
   format: "esm",
   platform: "node",
-  target: "node22.15",
+  target: "node26",
   // Users have the sources too.
   sourcemap: true,
   sourcesContent: false,

@@ -8,7 +8,6 @@ import { existsSync } from "node:fs";
 import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
-import { fileURLToPath } from "node:url";
 
 /** @import { ChildProcess, SpawnOptions } from "node:child_process" */
 /**
@@ -70,17 +69,16 @@ export function run(command, args, options = {}) {
 }
 
 /**
- * On Windows npm and pnpm are batch files, which only a shell can start: run their scripts with Node instead.
+ * On Windows npm is a batch file, which only a shell can start: run its script with Node instead.
  * @param {string} command
  * @param {readonly string[]} args
  * @returns {[string, readonly string[]]}
  */
 function withoutShell(command, args) {
-  if (process.platform !== "win32" || !["npm", "pnpm"].includes(command)) return [command, args];
-  const pnpm = fileURLToPath(new URL("tools/toolchain/node_modules/pnpm/bin/pnpm.cjs", root));
+  if (process.platform !== "win32" || command !== "npm") return [command, args];
   const bundled = join(dirname(process.execPath), "node_modules/npm/bin/npm-cli.js");
   const npm = existsSync(bundled) ? bundled : (process.env.npm_execpath ?? bundled);
-  return [process.execPath, [command === "npm" ? npm : pnpm, ...args]];
+  return [process.execPath, [npm, ...args]];
 }
 
 /**

@@ -53,7 +53,12 @@ export class Packed {
     const manual = readFileSync(join(ROOT, "docs/users/install.md"), "utf8");
     const [command] = new RegExp(`^.*\\b${manager} \\w+ \\./vendor/\\S+`, "m").exec(manual) ?? [];
     const network = others || also.length > 0 ? [] : ["--offline"];
-    const env = { ...process.env, npm_config_audit: "false", npm_config_ignore_scripts: "true" };
+    const env = {
+      ...process.env,
+      npm_config_audit: "false",
+      npm_config_ignore_scripts: "true",
+      pnpm_config_ignore_scripts: "true",
+    };
     execFileSync("sh", ["-c", [command, ...also, ...network].join(" ")], { cwd: this.folder, env, stdio: "pipe" });
   }
 

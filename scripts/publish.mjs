@@ -41,7 +41,7 @@ export async function publish(cwd, env) {
   // npm needs the terminal to ask for a one-time password.
   const code = await run("pnpm", [...SHIPPED, "publish", "--tag", channel, "--no-git-checks"], {
     cwd,
-    env: { npm_config_loglevel: "warn", ...env },
+    env: { pnpm_config_loglevel: "warn", ...env },
   });
   if (code !== 0) throw new StepError("publishing failed; run the same command again to publish the rest", code);
   const tag = `v${version}`;

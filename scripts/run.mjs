@@ -1,27 +1,27 @@
 /**
  * The entry point of `npm start`, `npm test` and every `npm run …`. It provides their prerequisites (the pinned pnpm,
- * the pinned Node if the machine's is too old, the packages, the build, a nats-server) and then runs the command. It is
- * plain JavaScript for Node >= 18 without dependencies, because it runs before anything is installed.
+ * the packages, the build, a nats-server) and then runs the command. It is plain JavaScript without dependencies,
+ * because it runs before anything is installed.
  */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { check, lint, published, reports, types } from "./check.mjs";
 import { root, run, StepError, stopWithParent } from "./child.mjs";
-import { withFastStart } from "./fast-start.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
-import { toolchain } from "./toolchain.mjs";
+import { checkNodeVersion, toolchain } from "./toolchain.mjs";
 import { raiseVersion } from "./version.mjs";
 import { buildPackages, bundlePackages, installPackages, installRuntime, turbo } from "./workspace.mjs";
 
+const node = process.execPath;
 const VITEST = ["node_modules/vitest/vitest.mjs", "run", "--reporter=default", "--reporter=./scripts/totals.ts"];
 
-/** @typedef {{env: NodeJS.ProcessEnv, node: string, args: string[]}} Tools */
+/** @typedef {{env: NodeJS.ProcessEnv, args: string[]}} Tools */
 
 /** @type {Record<string, (tools: Tools) => Promise<number>>} */
 const verbs = {
   /** The gateway, with the arguments given: `npm start -- --port 0`. It finds its nats-server itself. */
-  async start({ env, node, args }) {
+  async start({ env, args }) {
     await bundlePackages(env);
     const program = fileURLToPath(new URL("apps/gateway/bin/amqp-gateway.js", root));
     // npm comes here from the folder where the user is: paths in the arguments start there.
@@ -51,7 +51,7 @@ const verbs = {
   "test:all": (tools) => test({ ...tools, env: { ...tools.env, AMQP_FULL: "1" } }),
 
   /** One scenario a file, the same on RabbitMQ: `npm run bench -- <scenario>`. */
-  async bench({ env, node, args }) {
+  async bench({ env, args }) {
     const main = "bench/main.ts";
     if (!existsSync(new URL(main, root))) throw new Error(`${main} does not exist yet: there is nothing to measure`);
     await buildPackages(env);
@@ -59,10 +59,9 @@ const verbs = {
   },
 
   /** What CI refuses besides failing tests: format and lint, types, and packages that would publish broken. */
-  async check(tools) {
-    const env = await withFastStart(tools.env, tools.node);
+  async check({ env }) {
     await buildPackages(env);
-    return check(env, lint, types, reports, published);
+    return check(withCompileCache(env), lint, types, reports, published);
   },
 
   lint: ({ env }) => check(env, lint),
@@ -78,10 +77,10 @@ const verbs = {
   },
 
   /** The gateway from its sources, restarted whenever one changes. The build provides the management page. */
-  async dev({ env, node, args }) {
+  async dev({ env, args }) {
     await buildPackages(env);
     const program = fileURLToPath(new URL("apps/gateway/src/main.ts", root));
-    const flags = ["--watch", "--experimental-strip-types", "--conditions=@amqp/source"];
+    const flags = ["--watch", "--conditions=@amqp/source"];
     return run(node, [...flags, program, ...args], { cwd: env.INIT_CWD, env, forwardInterrupt: true });
   },
 
@@ -89,7 +88,7 @@ const verbs = {
   release: ({ env, args }) => release({ env, args }),
 
   /** The archive for this system, which needs nothing installed. */
-  async archive({ env, node, args }) {
+  async archive({ env, args }) {
     await buildPackages(env);
     return run(node, ["scripts/archive.mjs", ...args], { env });
   },
@@ -102,15 +101,23 @@ const verbs = {
 };
 
 /**
+ * Shortens the start of Node.js for the checks and tests, which start it more than a thousand times.
+ * @param {NodeJS.ProcessEnv} env
+ */
+function withCompileCache(env) {
+  return { NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", root)), ...env };
+}
+
+/**
  * Runs vitest with some of the projects of vitest.config.ts.
  * @param {Tools} tools
  * @param {...string} projects
  */
-async function test({ env, node, args }, ...projects) {
+async function test({ env, args }, ...projects) {
   await buildPackages(env);
   // Behind a package's own path, the separator would make vitest ignore the further arguments.
   const passed = args.filter((arg) => arg !== "--");
-  return run(node, [...VITEST, ...projects, ...passed], { env: await withFastStart(await natsServer(env), node) });
+  return run(node, [...VITEST, ...projects, ...passed], { env: withCompileCache(await natsServer(env)) });
 }
 
 const [verb = "", ...args] = process.argv.slice(2);
@@ -123,11 +130,12 @@ if (act === undefined) {
 }
 if (process.env.npm_lifecycle_event !== undefined) stopWithParent();
 try {
-  const { env, node } = await toolchain({ keepDownloads: verb !== "start" });
+  checkNodeVersion();
+  const env = await toolchain({ keepDownloads: verb !== "start" });
   if (verb === "start") await installRuntime(env);
   // A release installs its own dependencies.
   else if (verb !== "release") await installPackages(env);
-  process.exitCode = await act({ env, node, args });
+  process.exitCode = await act({ env, args });
 } catch (error) {
   if (!(error instanceof Error)) throw error;
   console.error(`npm ${verb === "start" || verb === "test" ? verb : `run ${verb}`}: ${error.message}`);

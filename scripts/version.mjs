@@ -6,7 +6,6 @@ import { root, step } from "./child.mjs";
 const COPIES = {
   "package.json": /(?<=^ {2}"version": ")[^"]+/m,
   "deploy/helm/amqp/Chart.yaml": /(?<=^(?:version|appVersion): )\S+/gm,
-  "docs/operators/upgrading.md": /(?<=an upgrade to )\S+(?=\.)/,
 };
 
 /** @param {NodeJS.ProcessEnv} env */

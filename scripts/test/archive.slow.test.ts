@@ -19,7 +19,7 @@ import { fileURLToPath } from "node:url";
 import { own, releaseAll, temporaryFolder } from "@amqp/harness/owned.ts";
 import { missing } from "@amqp/harness/script.ts";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { GO, GO_ENV, missingGo } from "../../e2e/clients/go/go.ts";
+import { GO_ENV, missingGo } from "../../e2e/clients/go/go.ts";
 import { folderFrom, missingRecipeLibraries } from "../../e2e/clients/recipes/recipes.ts";
 import { output, root } from "../child.mjs";
 import { productionPackages } from "./production-packages.ts";
@@ -29,8 +29,8 @@ vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 });
 const checkout = fileURLToPath(root);
 const CLIENTS = join(checkout, "e2e/clients");
 const PAGE = join(checkout, "docs/users/testing.md");
-/** The libraries of glibc and of the C++ runtime. */
-const RUNTIME = /^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|stdc\+\+|gcc_s)\.so.*)$/;
+/** The libraries of glibc and of GCC's runtime. */
+const RUNTIME = /^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|stdc\+\+|gcc_s|atomic)\.so.*)$/;
 
 let rootFolder: string;
 let name: string;
@@ -48,7 +48,6 @@ beforeAll(async () => {
   env = {
     ...process.env,
     NATS_SERVER_BIN: undefined,
-    NODE_OPTIONS: undefined,
     PATH: `${bin}${delimiter}${process.env.PATH}`,
   };
 });
@@ -64,7 +63,7 @@ test("it names its versions, and has their licences", async () => {
   expect(readFileSync(join(folder, "VERSIONS.txt"), "utf8")).toBe(
     `amqp-gateway ${gateway}Node.js ${node}nats-server ${nats}`,
   );
-  expect(readFileSync(join(checkout, "tools/toolchain/package.json"), "utf8")).toContain(`"${node?.trim()}"`);
+  expect(readFileSync(join(checkout, "tools/node/package.json"), "utf8")).toContain(`"${node?.trim()}"`);
   expect(readdirSync(join(folder, "licenses"))).toEqual(["amqp-gateway.txt", "nats-server.txt", "node.txt"]);
 });
 
@@ -86,12 +85,15 @@ test("one with a nats-server that has known faults cannot be published", async (
 });
 
 test.skipIf(missing("a network namespace", ["unshare", "--net", "--mount", "ip", "link", "set", "lo", "up"]))(
-  "it carries a message without a network, in a root that has only glibc and the C++ runtime",
+  "it carries a message without a network, in a root that has only glibc and GCC's runtime",
   async () => {
     const node = `/${name}/runtime/node`;
     const needed = execFileSync("ldd", [join(rootFolder, node)], { encoding: "utf8" });
-    for (const library of needed.match(/\/\S+\.so\S*/g) ?? [])
-      if (RUNTIME.test(basename(library))) cpSync(realpathSync(library), join(rootFolder, library));
+    // The root has no ld.so.cache, so the libraries go into a folder that the loader always searches.
+    for (const [, isNamed, library = ""] of needed.matchAll(/(=> )?(\/\S+\.so\S*)/g)) {
+      const place = isNamed ? join("usr/lib", basename(library)) : library;
+      if (RUNTIME.test(basename(library))) cpSync(realpathSync(library), join(rootFolder, place));
+    }
     for (const folder of ["dev", "proc", "tmp"]) mkdirSync(join(rootFolder, folder));
     // The mounts exist only in the namespace, so deleting the folder cannot reach them.
     const script =
@@ -113,7 +115,7 @@ test.skipIf(missing("a network namespace", ["unshare", "--net", "--mount", "ip",
       console.log(String((await channel.get("orders.created")).content));
       await connection.close();`;
     const amqplib = createRequire(new URL("e2e/", root)).resolve("amqplib");
-    const program = [process.execPath, "-e", `(async () => {${client}})()`, amqplib, JSON.parse(line).url];
+    const program = [process.execPath, "-e", `(async () => {${client}})()`, amqplib, JSON.parse(String(line)).url];
     expect(await output("nsenter", ["--target", `${broker.pid}`, "--net", ...program])).toBe("hello\n");
     broker.stdin.end();
     expect([await exited, readdirSync(join(rootFolder, "tmp"))]).toEqual([[0, null], []]);
@@ -141,7 +143,7 @@ test.skipIf(missingRecipeLibraries())("the fixture for JUnit passes", async () =
 test.skipIf(missingGo())("the fixture for Go passes", async () => {
   const cwd = folderFrom(PAGE, "orders_test.go");
   for (const file of ["go.mod", "go.sum"]) cpSync(join(CLIENTS, "frameworks/go", file), join(cwd, file));
-  expect(await output(GO, ["test", "-v", "-vet=off"], { cwd, env: { ...env, ...GO_ENV } })).toContain(
+  expect(await output("go", ["test", "-v", "-vet=off"], { cwd, env: { ...env, ...GO_ENV } })).toContain(
     "--- PASS: TestConnects",
   );
 });

@@ -4,7 +4,7 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { needs } from "@amqp/harness/platform.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { root } from "../child.mjs";
 import { type Costs, readCosts, recordCosts } from "../costs.ts";
@@ -73,9 +73,9 @@ describe("the quick selection", () => {
     expect(selectFiles({ ...candidates, ...given }, [cpuSeconds, 999]).join(" ")).toBe(expected);
   });
 
-  it("never exceeds either budget with expensive files", () => {
+  it("never exceeds either budget with expensive files", async () => {
     const cost = fc.tuple(fc.integer({ min: 10, max: 99 }), fc.nat(99));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(cost), fc.nat(), (all, sample) => {
         const costs = Object.fromEntries(all.entries());
         const selected = selectFiles({ ...candidates, files: Object.keys(costs), costs, sample }, [150, 150]);

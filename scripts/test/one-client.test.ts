@@ -18,6 +18,7 @@ it("only @amqp/jetstream sends stream and consumer requests", () => {
   // These grant or test a login's permissions.
   expect(outside(filesWith(/\b(STREAM|CONSUMER|DIRECT)\.[A-Z]{3}/)).sort()).toEqual([
     "apps/gateway/src/nats/check.ts",
+    "apps/gateway/src/nats/stranger.ts",
     "packages/core/src/nats/logins/permissions.ts",
     "packages/protocols/src/auth/users/subjects.ts",
   ]);

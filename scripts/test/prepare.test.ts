@@ -8,23 +8,20 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { root } from "../child.mjs";
 
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "amqp-prepare-")));
-const env = { PATH: process.env.PATH, npm_execpath: "npm-cli.js", INIT_CWD: tmpdir() };
+const env = { PATH: process.env.PATH, npm_execpath: "npm-cli.js" };
 
 beforeAll(() => {
   for (const path of ["scripts", "package.json"]) cpSync(new URL(path, root), join(cwd, path), { recursive: true });
-  writeFileSync(join(cwd, "old.cjs"), 'Object.defineProperty(process.versions, "node", { value: "22.14.0" });');
+  writeFileSync(join(cwd, "old.cjs"), 'Object.defineProperty(process.versions, "node", { value: "25.9.0" });');
 });
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
-it.each([
-  ["refused for another project", {}, true],
-  ["refused in npm's temporary clone", { INIT_CWD: cwd, _PACOTE_NO_PREPARE_: "git+file:///amqp" }, true],
-  ["accepted in the user's clone, which gets its own", { INIT_CWD: cwd }, false],
-])("an old Node.js is %s", (_, variables, isRefused) => {
-  const args = ["--require", "./old.cjs", "scripts/prepare.mjs"];
-  const { stderr } = spawnSync(process.execPath, args, { cwd, env: { ...env, ...variables }, encoding: "utf8" });
-  expect(stderr.includes("needs Node.js 22.15 or newer, but this is 22.14.0")).toBe(isRefused);
-  expect(stderr.includes("toolchain")).toBe(!isRefused);
+it.each([["prepare.mjs"], ["run.mjs", "start"]])("%s refuses an old Node.js before any download", (script, ...rest) => {
+  const args = ["--require", "./old.cjs", `scripts/${script}`, ...rest];
+  const { status, stderr } = spawnSync(process.execPath, args, { cwd, env, encoding: "utf8" });
+  expect(status).toBe(1);
+  expect(stderr).toContain("Node.js 26 or newer is needed, this is 25.9.0");
+  expect(stderr).not.toContain("downloading");
 });
 
 it("reports its progress on the terminal, although npm hides the script's output", () => {

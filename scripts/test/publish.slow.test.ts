@@ -47,7 +47,7 @@ test("a release that failed halfway is repeated, marked as a candidate, and tagg
   const env = {
     PATH: process.env.PATH,
     HOME: join(cwd, ".git"),
-    npm_config_registry: `http:${host}`,
+    pnpm_config_registry: `http:${host}`,
     npm_config_userconfig: join(cwd, ".npmrc"),
   };
 
