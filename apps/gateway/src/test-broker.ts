@@ -39,7 +39,7 @@ export async function startTestBroker(options: TestBrokerOptions = {}): Promise<
   const encoded = JSON.stringify(options);
   const extension = extname(fileURLToPath(import.meta.url));
   const forking = {
-    execArgv: extension === ".ts" ? ["--experimental-strip-types", "--conditions=@amqp/source"] : [],
+    execArgv: extension === ".ts" ? ["--conditions=@amqp/source"] : [],
     env: process.env,
     // Test runners kill their workers' process groups, and the broker must outlive that to clean up.
     detached: true,

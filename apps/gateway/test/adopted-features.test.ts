@@ -28,6 +28,7 @@ it.for([
     serviceBus: undefined,
     storedServiceBus: undefined,
     profile: undefined,
+    natsHeaders: undefined,
     webSocket: undefined,
     refusesAnonymousGuest: undefined,
   };

@@ -17,12 +17,11 @@ it.for([
   });
   onTestFinished(() => write.mockRestore());
   const subscribe = vi.fn().mockResolvedValue({ cancel: vi.fn() });
-  const consuming = consume(
-    new Management(fake({ subscribe, inspector: {} }), undefined, fake({})),
-    "q",
-    1,
-    /* isJson */ true,
-  );
+  const consuming = consume(new Management(fake({ subscribe, inspector: {} }), undefined, fake({})), "q", {
+    count: 1,
+    json: true,
+    allowLoss: true,
+  });
   const settle = vi.fn();
   subscribe.mock.lastCall?.[2].deliver({
     exchange: "",

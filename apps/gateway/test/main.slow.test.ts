@@ -134,7 +134,7 @@ describe("the command line", () => {
       encoding: "utf8",
     });
     expect(status).toBe(1);
-    expect(stderr).toMatch(/^amqp-gateway: Node\.js 22\.15 or newer is needed, this is 20\.20\.2: install it.*\n$/);
+    expect(stderr).toMatch(/^amqp-gateway: Node\.js 26 or newer is needed, this is 20\.20\.2: install it.*\n$/);
   });
 
   it.each([

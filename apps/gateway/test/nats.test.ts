@@ -85,7 +85,7 @@ describe("NATS is refused in one line with a remedy", () => {
     const url = `nats://127.0.0.1:${(old.address() as AddressInfo).port}`;
     const text = await refusal(url);
     old.close();
-    expect(text).toContain("nats-server 2.9.10, too old: upgrade it to 2.12.5");
+    expect(text).toContain("nats-server 2.9.10, too old: upgrade it to 2.12.9");
   });
 
   it("where JetStream is off", async () => {

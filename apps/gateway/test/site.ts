@@ -2,12 +2,14 @@
  * A folder for each test of a file, and what runs in it: gateways as processes of their own, nats-servers, ports that
  * are taken. Nothing of it outlives its test.
  */
+
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findNatsServer } from "@amqp/embedded-nats/install";
+import { acceptedRisks } from "@amqp/harness/gateways/gateway.ts";
 import { afterEach, beforeEach } from "vitest";
 import { type Serving, serveNats } from "../../../packages/embedded-nats/src/server/process.ts";
 import { createLog } from "../src/telemetry/log.ts";
@@ -43,7 +45,7 @@ export class Site {
 
   run(args: readonly string[], env: NodeJS.ProcessEnv = {}): Program {
     const own = { HOME: this.folder, NATS_SERVER_BIN: binary, AMQP_DATA_DIR: this.dataDir, AMQP_OPS_PORT: "none" };
-    const program = new Program(args, { ...own, ...env });
+    const program = new Program(args, { ...own, ...acceptedRisks({ args, env }), ...env });
     this.#programs.push(program);
     return program;
   }

@@ -1,6 +1,6 @@
 /** `@amqp/admin`: the parts that every start of a gateway loads. Any release may change these exports. */
 
-export { loadAccountDefinitions, loadDefinitions } from "./definitions/load.ts";
+export { checkDefinitions, loadAccountDefinitions, loadDefinitions } from "./definitions/load.ts";
 export { expiryOf, ofCertificate } from "./health/certificates.ts";
 export { type Health, readHealth, replicatedQueuesOf, unready } from "./health/deployment.ts";
 export { ofServers, type Reachability } from "./health/outage.ts";

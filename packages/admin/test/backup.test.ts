@@ -7,6 +7,7 @@ import { fake } from "@amqp/harness/fake.ts";
 import { openNats } from "@amqp/harness/nats/client.ts";
 import { startNats } from "@amqp/harness/nats/server.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
+import { FORMAT } from "@amqp/jetstream/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { verifyArchive } from "../src/backup/archive.ts";
 import { backUp } from "../src/backup/backup.ts";
@@ -126,7 +127,7 @@ describe("a restore", () => {
     for (const [damage, reason] of [
       [() => appendFileSync(join(folder, "KV_amqp.snapshot"), "x"), "KV_amqp.snapshot has a wrong checksum"],
       [() => edit('"hasUsers": false', '"hasUsers": true'), "manifest.json has a wrong checksum"],
-      [() => edit('"format": 1', '"format": 2'), "has format 2"],
+      [() => edit('"format": 1', `"format": ${FORMAT + 1}`), `has format ${FORMAT + 1}`],
       [() => edit("{", ""), "invalid JSON"],
       [() => rmSync(path), "the backup was interrupted"],
     ] as const) {

@@ -1,5 +1,5 @@
 // No client can make a call reach a NATS subject beyond the configured ones.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parseCall } from "../src/shovels/calls/definition.ts";
 import { isReplySubject, toCallSubject, toRoutingKey } from "../src/shovels/calls/subjects.ts";
@@ -71,12 +71,12 @@ describe("a routing key", () => {
     expect(toCallSubject("math.add", key)).toBe("math.add");
   });
 
-  it("never changes the protocol line", () => {
+  it("never changes the protocol line", async () => {
     const key = fc.string({
       unit: fc.oneof(fc.constantFrom(...".*> \r\n\tab"), fc.string({ unit: "binary", maxLength: 1 })),
     });
     const isSafe = (key: string) => /^math(\.[^ \t\r\n.*>]+)+$/.test(toCallSubject("math.>", key) ?? "math.refused");
-    fc.assert(fc.property(key, isSafe), SEEDED);
+    await fc.assert(fc.property(key, isSafe), SEEDED);
   });
 
   it("has at most 255 bytes", () => {

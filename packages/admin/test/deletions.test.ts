@@ -12,10 +12,11 @@ it.for([
   ["queues", { "if-unused": "TRUE" }, { ifUnused: true, ifEmpty: false }],
   ["queues", { "if-empty": "1" }, { ifUnused: false, ifEmpty: true }],
 ] as const)("DELETE %s with %j", async ([kind, query, conditions]) => {
-  const remove = vi.fn(async () => undefined);
+  const remove = vi.fn(async () => (kind === "queues" ? { messages: 0 } : undefined));
   const management = {
-    queue: async () => ({}),
-    exchanges: () => [{ name: "x" }],
+    inspector: { idOf: () => 1 },
+    queue: async () => ({ type: "classic", unacked: 0 }),
+    exchanges: () => [{ name: "x", arguments: {} }],
     deleteQueue: remove,
     deleteExchange: remove,
   };

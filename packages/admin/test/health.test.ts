@@ -1,8 +1,8 @@
 /** The thresholds of the health model. e2e/operations/monitoring/health.slow.test.ts causes the real troubles. */
 
-import type { StreamStorage } from "@amqp/broker";
+import type { StreamStorage } from "@amqp/broker/managed";
 import { fake } from "@amqp/harness/fake.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { ofCopies, ofStorage } from "../src/health/deployment.ts";
 import { Rise } from "../src/health/rise.ts";
@@ -35,7 +35,7 @@ it("reports a copy that is far behind or removed, but not one that lags under lo
   ]);
 });
 
-it("measures a rise from the lowest value of the last five minutes", () => {
+it("measures a rise from the lowest value of the last five minutes", async () => {
   const property = fc.property(fc.array(fc.nat(9), { maxLength: 30 }), (values) => {
     const rise = new Rise(5);
     for (const [minute, value] of values.entries()) {
@@ -43,7 +43,7 @@ it("measures a rise from the lowest value of the last five minutes", () => {
       expect(rise.recent).toBe(value - Math.min(...[5, ...values.slice(0, minute + 1)].slice(-6)));
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it("sums the history of only those virtual hosts that a user may see", () => {

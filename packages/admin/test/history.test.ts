@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { QueueHistory, type Reading } from "../src/http/management/reports/history.ts";
 import { TotalsHistory } from "../src/http/management/reports/totals.ts";
@@ -37,7 +37,7 @@ it("keeps two samples of an idle stretch, and none older than an hour", () => {
   expect(history.samples("q").map(({ time }) => time)).toEqual([3_600_000, 7_200_000]);
 });
 
-it("has no negative rate and no falling total, whatever the counters do", () => {
+it("has no negative rate and no falling total, whatever the counters do", async () => {
   const steps = fc.array(fc.tuple(fc.nat(60_000), fc.nat(1_000), fc.nat(1_000)));
   const property = fc.property(steps, (readings) => {
     const history = new QueueHistory();
@@ -51,7 +51,7 @@ it("has no negative rate and no falling total, whatever the counters do", () => 
     }
     for (const { rates = {} } of history.samples("q")) expect(Math.min(0, ...Object.values<number>(rates))).toBe(0);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -18,7 +18,7 @@ it("plans more bindings than a call can have arguments", async () => {
     exchanges: () => [{ name: "x", kind: "direct", arguments: {} }],
     queues: async () => ({ items: [] }),
     settings: undefined,
-    inspector: { nats: undefined },
+    inspector: { nats: { outlets: () => [] } },
   });
   const bindings = Array(150_000).fill(definitions.bindings[0]);
   const plan = await planImport({ ...definitions, bindings }, async () => management);

@@ -92,7 +92,7 @@ it.each<[string, Partial<typeof USUAL>, after10Minutes: boolean, after70Minutes:
       bindings: () =>
         minute < boundUntil ? [{ exchange: "events", queue: "parcels", key: "parcel.created", arguments: "" }] : [],
       queuesFor: async () => [],
-      nats: undefined,
+      nats: {},
       exchangeBindings: () => [],
     });
     const parts = {
@@ -169,7 +169,7 @@ it("suggests a name only for the warnings that are shown, and lets other work ru
     exchanges: () => [],
     bindings: () => [],
     queuesFor: async () => [],
-    nats: undefined,
+    nats: {},
     exchangeBindings: () => [],
   });
   const queue = {

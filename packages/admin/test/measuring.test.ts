@@ -1,6 +1,6 @@
 // The measurements behind history, troubles and metrics, and the requests that they cost on one NATS server.
 
-import { openBroker } from "@amqp/broker";
+import { openManagedBroker } from "@amqp/broker/managed";
 import { channelOf, login } from "@amqp/harness/amqplib/logins.ts";
 import { quietLog } from "@amqp/harness/fake.ts";
 import { startNats } from "@amqp/harness/nats/server.ts";
@@ -20,7 +20,7 @@ async function open(vhost: string) {
   const delivering = await connect({ servers: nats.getServer() });
   onTestFinished(() => nats.close().then(() => delivering.close()));
   const auth = { kind: "none", vhosts: ["shop"] } as const;
-  const broker = await openBroker({ publishing: nats, delivering, log, profile: "rabbitmq", auth });
+  const broker = await openManagedBroker({ publishing: nats, delivering, log, profile: "rabbitmq", auth });
   onTestFinished(() => broker.close());
   const { port } = await broker.listen({ host: "127.0.0.1", port: 0 });
   const channel = await channelOf(await login(port, { user: "guest", password: "guest", vhost }));

@@ -1,12 +1,12 @@
 import { keyMatches } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { PatternIndex } from "../src/health/applications/routing/pattern-index.ts";
 
-it("the index finds exactly the patterns that match a key", () => {
+it("the index finds exactly the patterns that match a key", async () => {
   const keyOf = (...words: string[]) =>
     fc.array(fc.constantFrom(...words), { maxLength: 4 }).map((each) => each.join("."));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(keyOf("a", "b", "", "*", "#")), keyOf("a", "b", "", "*", "#"), (patterns, key) => {
       const index = new PatternIndex<string>();
       for (const pattern of patterns) index.set(pattern, pattern);

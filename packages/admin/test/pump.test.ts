@@ -18,7 +18,7 @@ interface Plan extends Partial<PumpEnds> {
 function start({ refused = [], total = 3, isAtRisk = false, ...ends }: Plan) {
   const events: string[] = [];
   const note = (event: string) => async () => void events.push(event);
-  const unused = { ensureQueue: vi.fn(), bindTemporaryQueue: vi.fn(), consume: vi.fn(), store: vi.fn() };
+  const unused = { ensureQueue: vi.fn(), bindOwnQueue: vi.fn(), consume: vi.fn(), store: vi.fn() };
   const store: Endpoint["store"] = async (messages, stored) => {
     const failing = refused.shift();
     for (const [index, { routingKey }] of messages.entries()) if (routingKey !== failing) stored(index);

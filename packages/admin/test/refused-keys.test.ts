@@ -9,14 +9,14 @@ const WRITE = { right: "write", kind: "exchange", name: "events" } as const;
 const TOPIC = refuseTopic("write", "events", "patient.4711", PRINCIPAL);
 const STRANGER = { ...readUser("stranger", { password: "secret" }), permissions: [] };
 const READER = { ...STRANGER, permissions: "all" as const };
-const ofEarlierVersion = ({ name }: Refusal): Pick<Refusal, "name"> => ({ name });
+const withoutKey = ({ name }: Refusal): Pick<Refusal, "name"> => ({ name });
 
 it.for([
   ["a key", TOPIC, false, true],
   ["a subject that NATS has denied", refuseAccess(WRITE, PRINCIPAL, "amqp.events.patient.4711"), false, true],
   ["no key", refuseAccess(WRITE, PRINCIPAL), true, true],
-  ["a key, as an earlier version reports it", ofEarlierVersion(TOPIC), false, false],
-  ["only a queue, as an earlier version reports it", ofEarlierVersion(refuse("no-queue")), true, true],
+  ["a key, in a report without the key", withoutKey(TOPIC), false, false],
+  ["only a queue, in a report without the key", withoutKey(refuse("no-queue")), true, true],
 ] as const)("who may read an error that quotes %s", ([, refusal, mayStranger, mayReader]) => {
   const quote = quoteOf(JSON.parse(JSON.stringify(refusal)));
   const answers = [STRANGER, READER, undefined].map((user) => mayReadError(quote, "/", user));

@@ -1,9 +1,9 @@
 import { validateHeaderValue } from "node:http";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { readMessages, toHeaders } from "../src/http/servicebus/rest-headers.ts";
 
-it("law: a message survives its way through valid HTTP headers", () => {
+it("law: a message survives its way through valid HTTP headers", async () => {
   const text = fc.string({ unit: "binary" });
   const value = fc.oneof(
     text,
@@ -24,5 +24,5 @@ it("law: a message survives its way through valid HTTP headers", () => {
     for (const [name, each] of headers) validateHeaderValue(name, each);
     expect(readMessages(headers.flat(), body)).toEqual([message]);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

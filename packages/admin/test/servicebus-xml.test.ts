@@ -1,6 +1,6 @@
 // Rules and entities as XML: what is written reads back the same, whatever it holds, and attacks read as nothing.
 import { DOMParser } from "@xmldom/xmldom";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { entityNode, readProperties } from "../src/http/servicebus/entity-xml.ts";
 import { toResource } from "../src/http/servicebus/resource.ts";
@@ -32,14 +32,14 @@ const correlation = fc
 const sql = fc.tuple(text, optional("filterParameters", parameters)).map(([filter, more]) => ({ filter, ...more }));
 
 describe("a rule", () => {
-  it("law: reads back as it was written", () => {
+  it("law: reads back as it was written", async () => {
     const action = fc
       .tuple(
         text.filter((each) => each.trim() !== ""),
         optional("actionParameters", parameters),
       )
       .map(([each, more]) => ({ action: each, ...more }));
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.oneof(correlation, sql), fc.oneof(fc.constant({}), action), (name, filter, rest) => {
         const rule = { name, ...filter, ...rest, createdAt: 1 };
         const element = readXml(writeXml(ruleNode(rule)));
@@ -51,9 +51,9 @@ describe("a rule", () => {
 });
 
 describe("an entity", () => {
-  it("law: has the elements of its kind in their order, and gives back what was set", () => {
+  it("law: has the elements of its kind in their order, and gives back what was set", async () => {
     const settable = ["LockDuration", "MaxDeliveryCount", "UserMetadata", "Status", "EnableExpress"];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.tuple(...settable.map((name) => optional(name, text))), (parts) => {
         const properties = Object.assign({}, ...parts) as Record<string, string>;
         const entity = { kind: "queue", path: "q", properties, createdAt: 0, updatedAt: 1 } as const;

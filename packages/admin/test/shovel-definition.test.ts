@@ -1,5 +1,5 @@
 /** The URIs and definitions of shovels. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { parseShovel, withoutPasswords, withStoredPasswords } from "../src/shovels/definition.ts";
 import { InvalidShovel, isAllowed, parseUri } from "../src/shovels/uri.ts";
@@ -7,9 +7,9 @@ import { InvalidShovel, isAllowed, parseUri } from "../src/shovels/uri.ts";
 const SEEDED = { seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1), numRuns: 300 };
 const LOCAL = { "src-uri": "amqp://", "src-queue": "a", "dest-uri": "amqp://" };
 
-it("decodes every login and virtual host, and restores a password that it has masked", () => {
+it("decodes every login and virtual host, and restores a password that it has masked", async () => {
   const part = fc.string({ unit: "grapheme", minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(part, part, part, (user, password, vhost) => {
       const [name, secret, path] = [user, password, vhost].map(encodeURIComponent);
       const text = `amqps://${name}:${secret}@b.example/${path}`;
@@ -22,9 +22,9 @@ it("decodes every login and virtual host, and restores a password that it has ma
   );
 });
 
-it("never shows a password that is not percent-encoded", () => {
+it("never shows a password that is not percent-encoded", async () => {
   const noise = fc.string({ unit: fc.constantFrom(..."@:/?#%=&1a \n") });
-  fc.assert(
+  await fc.assert(
     fc.property(noise, noise, (before, after) => {
       let said: string;
       try {

@@ -7,7 +7,7 @@ import { authInForce, LoginsRequired } from "../src/boot/stored-users.ts";
 
 function open(
   names: readonly string[],
-  auth: Parts<AuthOptions> = { kind: "none", unlessUsers: true, vhosts: undefined },
+  auth: Parts<AuthOptions> = { kind: "none", unlessUsers: true, vhosts: undefined, refusesLeftovers: undefined },
 ) {
   const users = {
     entries: new Map(names.map((name) => [name, { key: name, value: Buffer.of(), revision: 1 }])),

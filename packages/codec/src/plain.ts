@@ -5,15 +5,7 @@ import { type FieldTable, type FieldValue, TABLE_DEPTH_MAX } from "./table.ts";
 
 /** A value without its type tag; 64-bit integers are bigint. */
 export type PlainValue =
-  | null
-  | boolean
-  | number
-  | bigint
-  | string
-  | Date
-  | Uint8Array
-  | readonly PlainValue[]
-  | PlainTable;
+  null | boolean | number | bigint | string | Date | Uint8Array | readonly PlainValue[] | PlainTable;
 
 /** A table as an object. Names that are undefined are left out when a table is made of it. */
 export interface PlainTable {

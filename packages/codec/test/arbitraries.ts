@@ -1,5 +1,5 @@
 // fast-check arbitraries of this package's values: fields of any method, field tables with every tag, properties, cuts.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type DecodedTypes,
   type FieldTable,

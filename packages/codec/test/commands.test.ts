@@ -1,5 +1,5 @@
 // The command assembler: what frames make a command, and what a frame out of its order answers.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type Assembled,
@@ -86,9 +86,9 @@ describe("commands", () => {
     expect(results[5]).toMatchObject({ bodySize: 5 });
   });
 
-  test("law: a body in any frames comes out whole, in few pieces, large ones uncopied", () => {
+  test("law: a body in any frames comes out whole, in few pieces, large ones uncopied", async () => {
     const size = fc.oneof(fc.nat(10), fc.nat(3000), fc.integer({ min: 2048, max: 6000 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(size, { minLength: 1, maxLength: 30 }), (sizes) => {
         const payloads = sizes.map((length, i) => Buffer.alloc(length, i + 1));
         const whole = Buffer.concat(payloads);
@@ -124,7 +124,7 @@ describe("commands", () => {
     expect(kinds(run([method(publish), head(header(0))], assembler))).toEqual(["need-more", "command"]);
   });
 
-  test("law: each message has its own method, whatever came before, and whatever becomes of the octets", () => {
+  test("law: each message has its own method, whatever came before, and whatever becomes of the octets", async () => {
     const fields = fc.record({
       exchange: fc.constantFrom("", "a", "b"),
       routingKey: fc.oneof(
@@ -134,7 +134,7 @@ describe("commands", () => {
       mandatory: fc.boolean(),
       immediate: fc.constant(false),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fields, { maxLength: 30 }), (all) => {
         const assembler = new CommandAssembler();
         const methods = all.map((each) => {
@@ -219,7 +219,7 @@ describe("commands", () => {
     expect(last).toMatchObject({ kind: "error", code, text, methodId, classId: methodId === 0 ? 0 : 60 });
   });
 
-  test("law: any frames in any order give results, never an exception", () => {
+  test("law: any frames in any order give results, never an exception", async () => {
     const deep = encodeProperties({ headers: fromPlain({ a: { b: [1] } }) });
     const step = fc.oneof(
       fc.tuple(fc.constantFrom(...Object.values(FrameType)), octets(30)),
@@ -231,7 +231,7 @@ describe("commands", () => {
         body(Buffer.alloc(3)),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         for (const result of run(steps)) {
           if (result.kind === "error") expect(Buffer.byteLength(result.text)).toBeLessThanOrEqual(255);

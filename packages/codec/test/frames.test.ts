@@ -1,5 +1,5 @@
 // The frame decoder is fed every partition; what is malformed is refused before its memory is spent.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   CodecError,
@@ -60,8 +60,8 @@ describe("FrameDecoder", () => {
     expect(decode(Array.from(bytes, (octet) => Buffer.of(octet)))).toEqual(small);
   });
 
-  test("law: any frames, cut anyhow, come out as they went in", () => {
-    fc.assert(
+  test("law: any frames, cut anyhow, come out as they went in", async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 12 }),
         fc.array(fc.nat(30_000), { maxLength: 60 }),
@@ -143,7 +143,7 @@ describe("FrameDecoder", () => {
     }
   });
 
-  test("law: any octets, cut anyhow, give frames or a CodecError, and the same for each cut", () => {
+  test("law: any octets, cut anyhow, give frames or a CodecError, and the same for each cut", async () => {
     const noisy = fc.oneof(
       octets(200),
       fc.tuple(fc.array(anyFrame, { maxLength: 4 }), fc.nat(), fc.nat(255)).map(([frames, place, octet]) => {
@@ -152,7 +152,7 @@ describe("FrameDecoder", () => {
         return bytes;
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(noisy, fc.array(fc.nat(400), { maxLength: 20 }), (bytes, places) => {
         expect(outcome(cut(bytes, places))).toEqual(outcome([bytes]));
       }),

@@ -1,6 +1,6 @@
 // The method table against the two other descriptions of the protocol: docs/spec/amqp-0-9-1.json and amqplib.
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   CodecError,
@@ -103,8 +103,8 @@ describe.each(methodNames)("%s", (name) => {
     expect(args.map((arg) => [arg.name, arg.type])).toEqual(spec.fields);
   });
 
-  test("law: amqplib encodes the same fields to the same octets, and ours decode to what was encoded", () => {
-    fc.assert(
+  test("law: amqplib encodes the same fields to the same octets, and ours decode to what was encoded", async () => {
+    await fc.assert(
       fc.property(amqplibFields, fc.nat(0xffff), (values, channel) => {
         const ours: Record<string, unknown> = { ...values };
         const theirs: Record<string, unknown> = { ...values };
@@ -120,8 +120,8 @@ describe.each(methodNames)("%s", (name) => {
     );
   });
 
-  test("law: decode(encode(x)) = x, and encode(decode(octets)) = octets", () => {
-    fc.assert(
+  test("law: decode(encode(x)) = x, and encode(decode(octets)) = octets", async () => {
+    await fc.assert(
       fc.property(arbitrary, (values) => {
         const payload = encodeMethod(name, values);
         const method = decodeMethod(payload);
@@ -132,8 +132,8 @@ describe.each(methodNames)("%s", (name) => {
     );
   });
 
-  test("law: every truncation and every octet more is a 502 naming the method, but for less than an id: 501", () => {
-    fc.assert(
+  test("law: every truncation and every octet more is a 502 naming the method, but for less than an id: 501", async () => {
+    await fc.assert(
       fc.property(arbitrary, (values) => {
         const payload = encodeMethod(name, values);
         for (const length of new Set([...Array(Math.min(payload.length, 64)).keys(), payload.length - 1])) {
@@ -160,11 +160,11 @@ function replyOf(act: () => unknown): number[] {
 }
 
 describe("methods", () => {
-  test("law: any payload is a method that encodes again, or a CodecError whose text fits a shortstr", () => {
+  test("law: any payload is a method that encodes again, or a CodecError whose text fits a shortstr", async () => {
     const payload = fc
       .tuple(fc.constantFrom(...methodNames), octets(60))
       .map(([name, rest]) => Buffer.concat([Buffer.of(0, METHODS[name].classId, 0, METHODS[name].methodId), rest]));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(payload, octets(12)), (bytes) => {
         try {
           const { name, fields } = decodeMethod(bytes);

@@ -1,5 +1,5 @@
 // Properties: lossless, the same octets as amqplib's, looked at one by one, and refused when malformed.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   CodecError,
@@ -18,8 +18,8 @@ import { amqplibTable, properties } from "./arbitraries.ts";
 const BASIC = 60;
 
 describe("properties", () => {
-  test("law: decode(encode(x)) = x, encode(decode(octets)) = octets, and the check passes them", () => {
-    fc.assert(
+  test("law: decode(encode(x)) = x, encode(decode(octets)) = octets, and the check passes them", async () => {
+    await fc.assert(
       fc.property(properties, (values) => {
         const octets = encodeProperties(values);
         expect(decodeProperties(octets)).toEqual(values);
@@ -30,8 +30,8 @@ describe("properties", () => {
     );
   });
 
-  test("law: amqplib encodes the same properties to the same octets", () => {
-    fc.assert(
+  test("law: amqplib encodes the same properties to the same octets", async () => {
+    await fc.assert(
       fc.property(properties, fc.option(amqplibTable, { nil: undefined }), fc.nat(2 ** 32), (values, headers, size) => {
         const { headers: _, timestamp, ...rest } = values;
         const seconds = timestamp === undefined ? undefined : BigInt.asUintN(53, timestamp);
@@ -46,8 +46,8 @@ describe("properties", () => {
     );
   });
 
-  test("law: a peek sees what decoding sees, for each property", () => {
-    fc.assert(
+  test("law: a peek sees what decoding sees, for each property", async () => {
+    await fc.assert(
       fc.property(properties, (values) => {
         const octets = encodeProperties(values);
         for (const [name] of PROPERTIES) expect(peekProperty(octets, name)).toEqual(values[name]);
@@ -55,8 +55,8 @@ describe("properties", () => {
     );
   });
 
-  test("law: the check refuses exactly what decoding refuses, but for text that is not UTF-8", () => {
-    fc.assert(
+  test("law: the check refuses exactly what decoding refuses, but for text that is not UTF-8", async () => {
+    await fc.assert(
       fc.property(properties, fc.nat(), fc.nat(0xff), fc.nat(), (values, place, octet, length) => {
         const octets = encodeProperties(values);
         octets[place % octets.length] = octet;

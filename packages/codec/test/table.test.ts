@@ -1,5 +1,5 @@
 // Field tables: lossless with every tag, limited in depth, and never fooled by a length.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   CodecError,
@@ -36,8 +36,8 @@ function nested(depth: number, tag: "F" | "A"): Buffer {
 }
 
 describe("field tables", () => {
-  test("law: decode(encode(table)) = table, and encode(decode(octets)) = octets", () => {
-    fc.assert(
+  test("law: decode(encode(table)) = table, and encode(decode(octets)) = octets", async () => {
+    await fc.assert(
       fc.property(fieldTable, (table) => {
         const octets = encodeTable(table);
         const decoded = decodeTable(octets);
@@ -48,11 +48,11 @@ describe("field tables", () => {
     );
   });
 
-  test("law: whatever octets decode, encode to the same octets", () => {
+  test("law: whatever octets decode, encode to the same octets", async () => {
     const tags = Object.values(FIELD_TAGS).map((tag) => tag.charCodeAt(0));
     // Octets that are likely to be a table: a right length, a name, a tag, then anything.
     const likely = fc.tuple(fc.constantFrom(...tags), fc.uint8Array({ minLength: 0, maxLength: 16 }));
-    fc.assert(
+    await fc.assert(
       fc.property(likely, ([tag, bytes]) => {
         const octets = octetsOf(String.fromCharCode(tag), Buffer.from(bytes));
         let table: FieldTable;
@@ -186,8 +186,8 @@ describe("plain objects", () => {
     ),
   })).table;
 
-  test("law: toPlain(decode(encode(fromPlain(object)))) = object", () => {
-    fc.assert(
+  test("law: toPlain(decode(encode(fromPlain(object)))) = object", async () => {
+    await fc.assert(
       fc.property(plain, (object) => {
         const back = toPlain(decodeTable(encodeTable(fromPlain(object))));
         expect(normal(back)).toEqual(normal(object));

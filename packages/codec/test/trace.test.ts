@@ -1,5 +1,5 @@
 // The tooling: a captured stream becomes entries, entries become lines.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   encodeEntry,
@@ -145,13 +145,13 @@ describe("traces", () => {
     expect(lines(chunks)).toEqual(["client ch=1 malformed: SYNTAX_ERROR - malformed UTF-8 in shortstr"]);
   });
 
-  test("law: any octets give entries that can be printed in one line each", () => {
+  test("law: any octets give entries that can be printed in one line each", async () => {
     const spoilt = fc.tuple(fc.nat(), fc.nat(255)).map(([place, octet]) => {
       const bytes = captured();
       bytes[place % bytes.length] = octet;
       return bytes;
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(octets(100), spoilt), fc.array(fc.nat(400), { maxLength: 8 }), (bytes, places) => {
         const entries: TraceEntry[] = [...readTrace(cut(bytes, places))];
         for (const entry of entries) expect(formatCommand(entry)).not.toContain("\n");

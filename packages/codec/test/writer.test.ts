@@ -1,5 +1,5 @@
 // The writer: the octets of amqplib and of the engine, frames cut at the frame-max, and slabs never written again.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type Assembled,
@@ -71,7 +71,7 @@ const tag = fc.oneof(fc.nat(100), fc.maxSafeNat());
 const channel = fc.nat(0xffff);
 
 describe("the fast paths write what the engine writes", () => {
-  test("law: deliver, with texts and with encoded ones, in every size of frame and any pieces", () => {
+  test("law: deliver, with texts and with encoded ones, in every size of frame and any pieces", async () => {
     const frameMax = fc.constantFrom(0, 24, 64, FRAME_MIN_SIZE, 131_072);
     const pieces = fc.array(
       fc.oneof(
@@ -82,7 +82,7 @@ describe("the fast paths write what the engine writes", () => {
         maxLength: 4,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.record({ consumerTag: shortstr, exchange: shortstr, routingKey: shortstr }),
         tag,
@@ -118,8 +118,8 @@ describe("the fast paths write what the engine writes", () => {
     );
   });
 
-  test("law: ack and nack", () => {
-    fc.assert(
+  test("law: ack and nack", async () => {
+    await fc.assert(
       fc.property(channel, tag, fc.boolean(), fc.boolean(), (ch, deliveryTag, multiple, requeue) => {
         expect(written((w) => w.ack(ch, deliveryTag, multiple))).toEqual(
           methodFrame(ch, "basic.ack", { deliveryTag, multiple }),
@@ -173,14 +173,14 @@ describe("the fast paths write what the engine writes", () => {
 });
 
 describe("slabs", () => {
-  test("law: frames leave in the order of the calls, whole, and no chunk changes after it was handed over", () => {
+  test("law: frames leave in the order of the calls, whole, and no chunk changes after it was handed over", async () => {
     const act = fc.oneof(
       fc.record({ kind: fc.constant("ack" as const), tag }),
       fc.record({ kind: fc.constant("deliver" as const), size: fc.oneof(fc.nat(300), fc.nat(10_000)) }),
       fc.record({ kind: fc.constant("open-ok" as const) }),
       fc.record({ kind: fc.constant("flush" as const) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(act, { maxLength: 120 }), (acts) => {
         const [writer, sink] = [new Writer(), new Sink()];
         const expected: MethodName[] = [];
@@ -245,9 +245,9 @@ describe("slabs", () => {
 });
 
 describe("short strings", () => {
-  test("law: a truncated text fits, is a prefix, and lacks at most one character of what would fit", () => {
+  test("law: a truncated text fits, is a prefix, and lacks at most one character of what would fit", async () => {
     const long = fc.string({ unit: "binary", minLength: 60, maxLength: 400 });
-    fc.assert(
+    await fc.assert(
       fc.property(long, (text) => {
         const cut = truncateShortstr(text);
         const length = Buffer.byteLength(cut);

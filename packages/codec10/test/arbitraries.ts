@@ -1,6 +1,6 @@
 // fast-check arbitraries: any AMQP value beside its octets in any encoding, composites with any fields, and cuts.
 // The octets are laid out here, not by the package, so that a mistake of its writer cannot hide one of its reader.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type CompositeName,
   DESCRIBED,

@@ -1,5 +1,5 @@
 // The frame reader is fed every partition of a stream; what is malformed is refused before its memory is spent.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   CodecError,
@@ -56,12 +56,12 @@ describe("FrameReader", () => {
     expect(read(Array.from(stream, (octet) => Buffer.of(octet)))).toEqual(whole);
   });
 
-  test("law: any frames, cut anyhow and pushed at once or one by one, come out as they went in", () => {
+  test("law: any frames, cut anyhow and pushed at once or one by one, come out as they went in", async () => {
     const names = [...PROVIDERS.frame, ...PROVIDERS["sasl-frame"]];
     const frame = fc
       .tuple(fc.nat(0xffff), fc.oneof(...names.map((name) => composite(name))), fc.oneof(octets(20), octets(4000)))
       .map(([channel, performative, payload]) => encodeFrame(channel, performative as PerformativeInput, payload));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(frame, { maxLength: 8 }),
         fc.array(fc.nat(30_000), { maxLength: 60 }),

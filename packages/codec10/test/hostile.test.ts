@@ -1,7 +1,7 @@
 // Octets that nobody should send: whatever they are, only a CodecError comes out, and no memory is spent on a lie.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   CodecError,
@@ -61,9 +61,9 @@ function readAll(value: Value): void {
 }
 
 describe("law: nothing but a CodecError is thrown", () => {
-  test("for any octets and any spoilt value", () => {
+  test("for any octets and any spoilt value", async () => {
     const value = anyValue.map((item) => item.octets);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(octets(60), spoilt(value)), (bytes) => {
         attempt(() => readAll(decodeValue(bytes)));
         attempt(() => expect(encodeValue(decodeExact(bytes))).toEqual(bytes));
@@ -72,12 +72,12 @@ describe("law: nothing but a CodecError is thrown", () => {
     );
   });
 
-  test("for any spoilt frame", () => {
+  test("for any spoilt frame", async () => {
     const names = [...PROVIDERS.frame, ...PROVIDERS["sasl-frame"]];
     const frame = fc
       .tuple(fc.oneof(...names.map((name) => composite(name))), octets(8), fc.boolean())
       .map(([performative, payload, padded]) => encodeFrame(1, performative as PerformativeInput, payload, { padded }));
-    fc.assert(
+    await fc.assert(
       fc.property(spoilt(frame), (bytes) => {
         if (bytes.length >= 4) bytes.writeUInt32BE(bytes.length);
         attempt(() => decodeFrame(bytes));
@@ -86,7 +86,7 @@ describe("law: nothing but a CodecError is thrown", () => {
     );
   });
 
-  test("for any spoilt message", () => {
+  test("for any spoilt message", async () => {
     const message = fc
       .tuple(composite("header"), composite("properties"), fc.array(fc.tuple(fc.string(), anyValue), { maxLength: 3 }))
       .map(([header, properties, named]) =>
@@ -97,7 +97,7 @@ describe("law: nothing but a CodecError is thrown", () => {
           body: Buffer.from("body"),
         }),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(octets(60), spoilt(message)), (bytes) => {
         attempt(() => {
           const read = new Message(bytes);

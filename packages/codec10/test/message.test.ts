@@ -1,5 +1,5 @@
 // Messages: sections found by their sizes, kept octet for octet, and changed only where they may be.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type Body,
@@ -70,8 +70,8 @@ describe("Message", () => {
     expect(data).toEqual(Buffer.from("hi"));
   });
 
-  test("law: every section is read as it was written, and the parts in order are the message", () => {
-    fc.assert(
+  test("law: every section is read as it was written, and the parts in order are the message", async () => {
+    await fc.assert(
       fc.property(message, (input) => {
         const encoded = encodeMessage(input);
         const read = new Message(encoded);
@@ -93,7 +93,7 @@ describe("Message", () => {
     );
   });
 
-  test("law: a patch changes what it names and nothing else, to the octet", () => {
+  test("law: a patch changes what it names and nothing else, to the octet", async () => {
     const patch = fc.record(
       {
         header: fc.option(composite("header"), { nil: null }),
@@ -102,7 +102,7 @@ describe("Message", () => {
       },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(message, patch, (input, change) => {
         const before = new Message(encodeMessage(input));
         const after = new Message(Buffer.concat(before.patched(change)));
@@ -173,8 +173,8 @@ function withoutNulls(patch: object): object {
   return Object.fromEntries(Object.entries(patch).map(([name, section]) => [name, section ?? undefined]));
 }
 
-test("peekProperties reads a message whose body is cut off after its descriptor", () => {
-  fc.assert(
+test("peekProperties reads a message whose body is cut off after its descriptor", async () => {
+  await fc.assert(
     fc.property(message, (input) => {
       const whole = new Message(encodeMessage(input));
       const head = whole.octets.subarray(0, whole.slice("header", "application-properties").length + 3);

@@ -1,6 +1,6 @@
 // Performatives: octets laid out from the specification, the law of every composite, and the straight-line
 // readers and writers against the table.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   CodecError,
@@ -146,8 +146,8 @@ describe("golden frames", () => {
 });
 
 describe.each(NAMES)("%s", (name) => {
-  test("law: what is written is read, with defaults for what is absent, padded or not", () => {
-    fc.assert(
+  test("law: what is written is read, with defaults for what is absent, padded or not", async () => {
+    await fc.assert(
       fc.property(composite(name), fc.nat(0xffff), fc.boolean(), octets(10), (input, channel, padded, payload) => {
         const frame = encodeFrame(channel, input as PerformativeInput, payload, { padded });
         const sasl = name.startsWith("sasl-");
@@ -161,8 +161,8 @@ describe.each(NAMES)("%s", (name) => {
     );
   });
 
-  test("padded: a list of all fields with a size of its own, defaults written out, also inside", () => {
-    fc.assert(
+  test("padded: a list of all fields with a size of its own, defaults written out, also inside", async () => {
+    await fc.assert(
       fc.property(composite(name), (input) => {
         const frame = encodeFrame(0, input as PerformativeInput, [], { padded: true });
         expect([0xc0, 0xd0]).toContain(frame[11]);
@@ -172,10 +172,10 @@ describe.each(NAMES)("%s", (name) => {
     );
   });
 
-  test("a mandatory field that is null is an invalid field on both ways", () => {
+  test("a mandatory field that is null is an invalid field on both ways", async () => {
     for (const [index, [field, , absent]] of rows(name).entries()) {
       if (absent !== "required") continue;
-      fc.assert(
+      await fc.assert(
         fc.property(composite(name), (input) => {
           const { [field]: _, ...rest } = input as Record<string, unknown>;
           expect(() => encodeFrame(0, rest as PerformativeInput)).toThrow(`${name} without`);
@@ -197,18 +197,21 @@ describe.each(NAMES)("%s", (name) => {
   });
 });
 
-test.each(COMPOSITES)("law: a %s that stands for any value is a composite again, by either descriptor", (name) => {
-  fc.assert(
-    fc.property(composite(name), (input) => {
-      const described = toDescribed(input);
-      expect(toComposite(described)).toEqual(asRead(input));
-      const descriptor = symbol(descriptorSymbol(name));
-      expect(toComposite({ ...described, descriptor })).toEqual(asRead(input));
-      expect(toComposite({ ...described, descriptor: typed("ulong", 2n ** 32n + 0x10n) })).toBeUndefined();
-    }),
-    { numRuns: 30 },
-  );
-});
+test.each(COMPOSITES)(
+  "law: a %s that stands for any value is a composite again, by either descriptor",
+  async (name) => {
+    await fc.assert(
+      fc.property(composite(name), (input) => {
+        const described = toDescribed(input);
+        expect(toComposite(described)).toEqual(asRead(input));
+        const descriptor = symbol(descriptorSymbol(name));
+        expect(toComposite({ ...described, descriptor })).toEqual(asRead(input));
+        expect(toComposite({ ...described, descriptor: typed("ulong", 2n ** 32n + 0x10n) })).toBeUndefined();
+      }),
+      { numRuns: 30 },
+    );
+  },
+);
 
 describe("the straight-line writers write what the table does", () => {
   const uint = fc.oneof(fc.constant(0), fc.nat(255), fc.integer({ min: 0, max: 2 ** 32 - 1 }));
@@ -227,9 +230,9 @@ describe("the straight-line writers write what the table does", () => {
     expect(Buffer.concat(writer.take())).toEqual(encodeFrame(on, performative, payload, { padded }));
   }
 
-  test("transfer", () => {
+  test("transfer", async () => {
     const payload = octets(40);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.tuple(channel, uint, maybe(uint), maybe(octets(32)), maybe(uint), fc.boolean(), fc.boolean(), payload),
         fc.boolean(),
@@ -249,10 +252,10 @@ describe("the straight-line writers write what the table does", () => {
     );
   });
 
-  test("flow", () => {
+  test("flow", async () => {
     const session = fc.tuple(channel, maybe(uint), uint, uint, uint);
     const link = fc.tuple(maybe(uint), maybe(uint), maybe(uint), maybe(uint), maybe(fc.boolean()), maybe(fc.boolean()));
-    fc.assert(
+    await fc.assert(
       fc.property(session, link, fc.boolean(), (ofSession, ofLink, padded) => {
         const [on, nextIncomingId, incomingWindow, nextOutgoingId, outgoingWindow] = ofSession;
         const [handle, deliveryCount, linkCredit, available, drain, echo] = ofLink;
@@ -273,9 +276,9 @@ describe("the straight-line writers write what the table does", () => {
     );
   });
 
-  test("disposition", () => {
+  test("disposition", async () => {
     const states = fc.oneof(...PROVIDERS["delivery-state"].map((name) => composite(name)));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.tuple(channel, fc.boolean(), uint, maybe(uint), fc.boolean(), maybe(states)),
         fc.boolean(),
@@ -311,9 +314,9 @@ describe("FrameWriter", () => {
     expect(writer.bytesPending).toBe(0);
   });
 
-  test("law: frames leave in order and whole, large payloads by reference, and nothing taken is written again", () => {
+  test("law: frames leave in order and whole, large payloads by reference, and nothing taken is written again", async () => {
     const frames = fc.array(fc.tuple(fc.nat(9), fc.constantFrom(0, 10, 500, 2048, 5000)), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(frames, { maxLength: 4 }), (turns) => {
         const writer = new FrameWriter();
         const taken: { pieces: readonly Uint8Array[]; expected: Buffer }[] = [];

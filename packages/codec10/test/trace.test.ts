@@ -1,5 +1,5 @@
 // The tooling: a captured stream becomes entries, entries become lines, and no line holds a credential.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   arrayOf,
@@ -115,7 +115,7 @@ describe("traces", () => {
     expect(lines(good.subarray(0, 5))).toEqual(["client truncated: 5 octets of a frame"]);
   });
 
-  test("law: any octets give entries of one line each", () => {
+  test("law: any octets give entries of one line each", async () => {
     const names = [...PROVIDERS.frame, ...PROVIDERS["sasl-frame"]];
     const frames = fc
       .array(fc.tuple(fc.oneof(...names.map((name) => composite(name))), octets(10)), { maxLength: 4 })
@@ -124,13 +124,13 @@ describe("traces", () => {
       if (bytes.length > 0) bytes[place % bytes.length] = octet;
       return bytes;
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(octets(60), frames, spoilt), (bytes) => {
         for (const line of lines(bytes)) expect(line).not.toContain("\n");
       }),
       { numRuns: 500 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anyValue, ({ value }) => {
         expect(formatValue(value)).not.toContain("\n");
       }),

@@ -1,5 +1,5 @@
 // Values of every type in every encoding: octets of the specification's own examples, and laws over arbitrary values.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   arrayOf,
@@ -104,8 +104,8 @@ describe("golden octets", () => {
 describe("laws", () => {
   test.each(Object.entries(scalars))(
     "format code %i: its octets are its value and the other way round",
-    (_, scalar) => {
-      fc.assert(
+    async (_, scalar) => {
+      await fc.assert(
         fc.property(scalar, ({ code, value, octets }) => {
           const whole = Buffer.concat([Buffer.of(code), octets]);
           expect(decodeValue(whole)).toEqual(value);
@@ -116,8 +116,8 @@ describe("laws", () => {
     },
   );
 
-  test("any value, however nested and encoded, is read as itself and kept to the octet", () => {
-    fc.assert(
+  test("any value, however nested and encoded, is read as itself and kept to the octet", async () => {
+    await fc.assert(
       fc.property(anyValue, ({ value, octets }) => {
         expect(decodeValue(octets)).toEqual(value);
         expect(encodeValue(decodeExact(octets))).toEqual(octets);
@@ -129,11 +129,11 @@ describe("laws", () => {
     );
   });
 
-  test("an array gives its elements, and the elements the array", () => {
+  test("an array gives its elements, and the elements the array", async () => {
     const arrays = fc
       .constantFrom(...Object.entries(scalars))
       .chain(([code, scalar]) => fc.array(scalar, { maxLength: 8 }).map((items) => ({ code: Number(code), items })));
-    fc.assert(
+    await fc.assert(
       fc.property(arrays, ({ code, items }) => {
         const type = (Object.keys(PRIMITIVES) as PrimitiveName[]).find((name) =>
           (PRIMITIVES[name] as readonly number[]).includes(code),

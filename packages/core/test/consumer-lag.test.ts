@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { fake } from "@amqp/harness/fake.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import { ConsumerLag } from "../src/storage/consumer-lag.ts";
@@ -115,7 +115,7 @@ describe("a look into the log", () => {
 
   it("finds something iff some segment holds a message of one of its filters, up to the end that counts", async () => {
     await fc.assert(
-      fc.asyncProperty(someSegments, someLog, fc.integer({ min: 1, max: 25 }), async (segments, subjects, end) => {
+      fc.property(someSegments, someLog, fc.integer({ min: 1, max: 25 }), async (segments, subjects, end) => {
         const holds = [...subjects].some(([sequence, subject]) =>
           segments.some(
             ({ above, until = Number.POSITIVE_INFINITY, filters }) =>

@@ -1,12 +1,12 @@
 // The stored form of a delayed message.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { decodeDelayed, encodeDelayed } from "../src/routing/delayed.ts";
 
 const text = fc.string({ unit: "grapheme" });
 const addresses = fc.record({ dueAt: fc.nat(), exchange: text, keys: fc.array(text), origin: text });
 
-it("decodes its own encoding", () => {
+it("decodes its own encoding", async () => {
   const formats = fc.constantFrom(undefined, "amqp-1.0" as const);
   const property = fc.property(
     addresses,
@@ -20,14 +20,14 @@ it("decodes its own encoding", () => {
       });
     },
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
-it("takes no other payload for a delayed message", () => {
+it("takes no other payload for a delayed message", async () => {
   const withLength = (json: string) =>
     Buffer.concat([Buffer.from([0, 0, 0, Buffer.byteLength(json) % 256]), Buffer.from(json)]);
   const payloads = fc.oneof(fc.uint8Array(), fc.json().map(withLength));
-  fc.assert(
+  await fc.assert(
     fc.property(payloads, (payload) => decodeDelayed(payload) === undefined),
     { seed: 1 },
   );

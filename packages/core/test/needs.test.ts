@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { refuseAccess, refuseTopic } from "../src/ports/needs.ts";
 
-it("a refusal names right, resource, virtual host and user within a reply text, however long they are", () => {
+it("a refusal names right, resource, virtual host and user within a reply text, however long they are", async () => {
   const name = fc.string({ unit: fc.constantFrom("a", "é", "😀"), minLength: 1, maxLength: 255, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, name, name, (resource, other, user, vhost) => {
       const need = { right: "configure", kind: "exchange", name: resource } as const;
       const principal = { user, vhost };

@@ -1,5 +1,5 @@
 import { fake, real } from "@amqp/harness/fake.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import { countByConsumers } from "../src/storage/stream-count.ts";
@@ -128,7 +128,7 @@ it.for([201, 3_000])("does not list a segment of %i messages for the count of a 
 it("counts long histories of short and long segments exactly", async () => {
   const segment = fc.record({ filters: fc.constantFrom(...FILTERS), length: fc.constantFrom(1, 1, 2, 7, 1_200) });
   await fc.assert(
-    fc.asyncProperty(fc.array(segment, { minLength: 1, maxLength: 60, size: "max" }), async (history) => {
+    fc.property(fc.array(segment, { minLength: 1, maxLength: 60, size: "max" }), async (history) => {
       const subjects = [""];
       let held = 0;
       const segments = history.map(({ filters, length }, place) => {

@@ -1,6 +1,5 @@
 /** `@amqp/embedded-nats/install`: finds or downloads a nats-server. Any release may change these exports. */
 
-export { compareVersions } from "@amqp/util";
 export {
   FETCHERS,
   type Fetcher,

@@ -29,13 +29,13 @@ it.for([
   (await claimFolder(folder, log)).release();
 });
 
-it("a running gateway keeps its folder without a lock, and vouches for a server with the name of earlier releases", async () => {
+it("a running gateway keeps its folder without a lock, and only its own server counts as that of the folder", async () => {
   const folder = temporaryFolder("claim");
   const names = [serverNameOf(folder), serverNameOf(temporaryFolder("other")), "amqp-gateway"];
   expect(names.map((name) => isServerOf(folder, name))).toEqual([true, false, false]);
   writeFileSync(join(folder, "gateway.pid"), JSON.stringify(identityOf(process.pid)));
   await expect(claimFolder(folder, log)).rejects.toThrow(`process id ${process.pid}`);
-  expect(names.map((name) => isServerOf(folder, name))).toEqual([true, false, true]);
+  expect(names.map((name) => isServerOf(folder, name))).toEqual([true, false, false]);
 });
 
 it.runIf(process.getuid?.() === 0)("root gives its files to the folder's owner, but none that a link leads to", () => {

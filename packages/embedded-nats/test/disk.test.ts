@@ -8,7 +8,7 @@ import { needs } from "@amqp/harness/platform.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { headers } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
 import { createStreamSync } from "../src/disk/confirm-sync.ts";
@@ -56,7 +56,7 @@ it("keeps whole batches and no part of one, wherever a power cut ends the block"
   await stop();
   const block = readFileSync(blockPath(folder, 1));
   const secondBegins = readMessages(block)[3]?.offset ?? 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(block.length), fc.boolean(), (length, isZeroFilled) => {
       // A file system may have extended the file without its data. It does so by whole pages, never inside a checksum.
       const kept = isZeroFilled

@@ -166,7 +166,7 @@ describe("a start", () => {
       const server = await EmbeddedServer.start({ binary, port: 0, dataDir, log: pino({ level: "silent" }) });
       console.log(server.pid);
       setInterval(() => {}, 1000);`;
-    const flags = ["--experimental-strip-types", "--no-warnings", "--input-type=module", "-e", script];
+    const flags = ["--input-type=module", "-e", script];
     const gateway: ChildProcess = spawn(process.execPath, [...flags, binary, dataDir], {
       stdio: ["ignore", "pipe", "inherit"],
     });

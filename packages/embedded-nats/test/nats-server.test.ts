@@ -112,15 +112,15 @@ describe("the order", () => {
     expect(found).toEqual({ path: newest, version: "2.15.1", from: "an earlier fetch" });
   });
 
-  it("the tested release comes first, and gets one attempt to replace an older download", async () => {
+  it("each start tries to replace an older download by the tested release, and does not wait for that", async () => {
     expect(FETCHERS[0]?.name).toBe("release archive");
-    const [env, fetchers] = [{ PATH: "" }, [gives("archive", RELEASE.version)]];
     server("cache/2.15.1/nats-server", "2.15.1");
-    await find({ env, fetchers: [fails("archive")] });
-    expect(await find({ env, fetchers })).toMatchObject({ version: "2.15.1" });
+    const start = (fetcher: Fetcher) => find({ env: { PATH: "" }, fetchers: [fetcher], refreshes: true });
+    const offline = { name: "archive", fetch: () => new Promise<string>(() => undefined) };
+    for (const fetcher of [offline, fails("archive"), gives("archive", RELEASE.version)])
+      expect(await start(fetcher)).toMatchObject({ version: "2.15.1" });
+    await expect.poll(() => find({ env: { PATH: "" } })).toMatchObject({ version: RELEASE.version });
     expect(versionRisks("2.15.1").join()).toMatch(/download it from https:.*NATS_SERVER_BIN/);
-    server("cache/2.15.2/nats-server", "2.15.2");
-    expect(await find({ env, fetchers })).toMatchObject({ version: RELEASE.version });
   });
 
   it("a fallback to an older server is explained once, and has one warning", async () => {

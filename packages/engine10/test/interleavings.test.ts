@@ -2,7 +2,7 @@
 // grant, drain, settle, detach. Whatever the order, no side takes the other's frames for an error, every message
 // arrives once, whole and in order, and both sides agree on what is settled. Serial numbers start near their
 // wrap-around.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Event, IncomingDelivery, OutgoingDelivery, Receiver, Sender } from "../src/index.ts";
 import { connected, run, type Side } from "./pair.ts";
@@ -98,9 +98,9 @@ const steps = fc.array(
 
 const near = fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32 - 4, 2 ** 31 - 3, 12345);
 
-test("nothing that hosts and networks may do looks like an error, and no message is lost, doubled or torn", () => {
+test("nothing that hosts and networks may do looks like an error, and no message is lost, doubled or torn", async () => {
   let arrived = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(steps, near, near, fc.integer({ min: 1, max: 6 }), (todo, initialA, initialB, incomingWindow) => {
       const limits = { frameSize: 512, incomingWindow };
       const { client, server } = connected({

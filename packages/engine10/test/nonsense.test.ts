@@ -1,7 +1,7 @@
 // Well-formed frames in any order with any numbers in them, against a host that answers as hosts do. Nothing throws,
 // each thing that began ends once, the close is last, and what was counted against the limits is given back.
 import { encodeFrame, type PerformativeInput } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Event } from "../src/index.ts";
 import { octetByOctet, whole } from "./pair.ts";
@@ -94,9 +94,9 @@ function host(): { server: Server; begun: Map<object, number> } {
   return { server, begun };
 }
 
-test("any frames in any order end what they break, and nothing else", () => {
+test("any frames in any order end what they break, and nothing else", async () => {
   let survived = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(frames, (sent) => {
       const octets = sent.map(([channel, frame, size]) => {
         const payload = frame.type === "transfer" ? Buffer.alloc(size) : undefined;

@@ -1,5 +1,5 @@
 // Serial numbers, windows and ranges of deliveries near the wrap-around at 2^32, against plain arithmetic.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Deliveries } from "../src/deliveries.ts";
 import { advance, distance, inOrder, remaining } from "../src/serial.ts";
@@ -12,8 +12,8 @@ const serial = fc.oneof(
   fc.integer({ min: 0, max: 2 ** 32 - 1 }),
 );
 
-test("a serial number behaves as an integer that nobody reduced", () => {
-  fc.assert(
+test("a serial number behaves as an integer that nobody reduced", async () => {
+  await fc.assert(
     fc.property(serial, fc.nat(2 ** 31 - 1), fc.nat(1000), (from, steps, credit) => {
       const to = advance(from, steps);
       expect(to).toBe(Number((BigInt(from) + BigInt(steps)) % 2n ** 32n));
@@ -26,8 +26,8 @@ test("a serial number behaves as an integer that nobody reduced", () => {
   );
 });
 
-test("two ends of a session agree on its windows, whatever is under way", () => {
-  fc.assert(
+test("two ends of a session agree on its windows, whatever is under way", async () => {
+  await fc.assert(
     fc.property(serial, fc.integer({ min: 1, max: 9 }), fc.array(fc.boolean()), (initial, size, steps) => {
       const [sender, receiver] = [new Windows(5, initial), new Windows(size, 0)];
       receiver.update({ incomingWindow: 5, nextOutgoingId: initial });
@@ -52,13 +52,13 @@ test("two ends of a session agree on its windows, whatever is under way", () => 
   );
 });
 
-test("a range holds the deliveries that lie in it, in order", () => {
+test("a range holds the deliveries that lie in it, in order", async () => {
   const range = fc.record({
     first: fc.nat(60),
     length: fc.oneof(fc.nat(60), fc.nat(2 ** 31 - 1)),
     settled: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(serial, fc.uniqueArray(fc.nat(60)), fc.array(range), (initial, steps, ranges) => {
       const tally = { count: 0 };
       const deliveries = new Deliveries<number>(tally);

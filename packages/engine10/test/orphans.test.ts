@@ -1,9 +1,9 @@
 // Delivery-ids whose link has ended: none is ever missed, also beyond the number that a session remembers individually.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Orphans } from "../src/orphans.ts";
 
-test("every orphan is recognised, and no live or later delivery is taken for one", () => {
+test("every orphan is recognised, and no live or later delivery is taken for one", async () => {
   const firstIds = fc.constantFrom(0, 2 ** 31 - 500, 2 ** 32 - 500);
   const property = fc.property(
     firstIds,
@@ -19,5 +19,5 @@ test("every orphan is recognised, and no live or later delivery is taken for one
       expect(orphans.overlaps(later, later, 0)).toBe(false);
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 30 });
+  await fc.assert(property, { seed: 1, numRuns: 30 });
 });

@@ -1,6 +1,6 @@
 // Octets come in any pieces. Each burst of a busy connection is fed whole, cut at every place, octet by octet and at
 // random: the events and the answers are the same. So they are for streams that were damaged on the way.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cut, connected, octetByOctet, run, Side, welcome, whole } from "./pair.ts";
 
@@ -82,18 +82,18 @@ const cutAt =
 
 const cuts = fc.array(fc.nat(2000), { maxLength: 12 }).map((places) => cutAt(places.sort((a, b) => a - b)));
 
-test("every partition gives the same events and answers", () => {
+test("every partition gives the same events and answers", async () => {
   const expected = replay(bursts, whole);
-  fc.assert(
+  await fc.assert(
     fc.property(cuts, (cut) => {
       expect(replay(bursts, cut)).toEqual(expected);
     }),
   );
 });
 
-test("a damaged stream is told the same however it is cut, and never throws", () => {
+test("a damaged stream is told the same however it is cut, and never throws", async () => {
   const damage = fc.record({ burst: fc.nat(bursts.length - 1), at: fc.nat(2000), octet: fc.nat(255) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(damage, { minLength: 1, maxLength: 4 }), cuts, (damages, cut) => {
       const damaged = bursts.map((burst) => Buffer.from(burst));
       for (const { burst, at, octet } of damages) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { readAllPages } from "../src/api/paging.ts";
 
@@ -7,7 +7,7 @@ const names = fc.uniqueArray(fc.nat(150), { maxLength: 120, size: "max" });
 test("every entry that exists throughout is read, whatever changes between the pages", async () => {
   const changes = fc.array(fc.record({ deleted: names, created: names }), { maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(names, changes, fc.integer({ min: 2, max: 40 }), async (initial, pending, pageSize) => {
+    fc.property(names, changes, fc.integer({ min: 2, max: 40 }), async (initial, pending, pageSize) => {
       let list = initial;
       let lasting = initial;
       let requests = 0;

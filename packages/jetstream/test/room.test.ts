@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { accountUsage, roomOf } from "../src/stream/room.ts";
 
 const size = fc.integer({ min: 1_000, max: 2 ** 40 });
 const limit = fc.oneof(fc.constant(Number.POSITIVE_INFINITY), size);
 
-it("leaves dead letters more room than clients, and the bucket a part of account and disk", () => {
+it("leaves dead letters more room than clients, and the bucket a part of account and disk", async () => {
   const usages = fc.record({
     streamBytes: size,
     streamLimit: limit,
@@ -22,7 +22,7 @@ it("leaves dead letters more room than clients, and the bucket a part of account
     if (Number.isFinite(brokerBytes)) expect(clientBytes).toBeLessThan(brokerBytes);
     expect(clientBytes).toBeGreaterThanOrEqual(Math.min(own, shared) - 256 * 1024 ** 2);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 it("divides an account's limit by the replicas, but not a tier's", () => {

@@ -1,5 +1,5 @@
 import { checkLogged, fake, real } from "@amqp/harness/fake.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { StreamGuard } from "../src/provision/guard.ts";
 import { Provisioner } from "../src/provision/provisioner.ts";
@@ -52,7 +52,7 @@ const cases = fc
     account: { limits: { max_consumers: allowed } },
   }));
 
-it("plans changes that are complete, keep replicas and stored bytes, and stay within the account", () => {
+it("plans changes that are complete, keep replicas and stored bytes, and stay within the account", async () => {
   const property = fc.property(cases, ({ spec, config, state, account }) => {
     let changed: StreamSettings = config;
     for (let step = 0; step < 10; step++) {
@@ -72,15 +72,15 @@ it("plans changes that are complete, keep replicas and stored bytes, and stay wi
     expect(hazards).toEqual([]);
     expect(changed.max_bytes).toBe(spec.maxBytes ?? config.max_bytes);
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
-it("plans no change for another owner", () => {
+it("plans no change for another owner", async () => {
   const property = fc.property(cases, fc.constantFrom("stream", "bucket"), ({ spec, account, ...present }, name) => {
     const plan = planStream({ ...spec, owner: { ...spec.owner, [name]: "other" } }, present, account);
     expect(plan).toMatchObject({ changes: [], refusal: expect.stringContaining("AMQP_BUCKET=amqp") });
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 it("takes the consumer limit from the tier of the replicas", () => {
@@ -88,7 +88,7 @@ it("takes the consumer limit from the tier of the replicas", () => {
   expect(initialSettings({ ...OWNED, replicas: 3 }, { tiers }).max_consumers).toBe(10);
 });
 
-it("gives a stream a size within the account where one is required", () => {
+it("gives a stream a size within the account where one is required", async () => {
   const property = fc.property(size, size, limit, replicas, (free, reserved, perStream, copies) => {
     const limits = {
       max_bytes_required: true,
@@ -99,7 +99,7 @@ it("gives a stream a size within the account where one is required", () => {
     expect(max_bytes).toBeGreaterThan(0);
     expect(max_bytes).toBeLessThanOrEqual(perStream > 0 ? Math.min(free, perStream) : free);
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 it("an account with tiers needs R1 too, for consumers with one replica", () => {

@@ -3,7 +3,7 @@ import { expect, it, vi } from "vitest";
 import { checkServer } from "../src/api/servers.ts";
 
 it.for([
-  ["2.12.5", 1],
+  ["2.12.9", 1],
   ["2.14.0", 1],
   ["2.15.1", 0],
   ["2.16.0", 0],
@@ -15,8 +15,6 @@ it.for([
 });
 
 it.for([
-  ["2.12.5", [/strands its queues/, /strand delayed/, /session lock/, /cannot compact/, /bring back/, /if you purge/]],
-  ["2.12.8", [/strand delayed/, /session lock/, /cannot compact/, /bring back/, /if you purge/]],
   ["2.14.5", [/session lock/, /cannot compact/, /bring back/, /if you purge/]],
   ["2.14.11", [/session lock/, /cannot compact/, /if you purge/]],
   ["2.15.1", [/bring back completed Service Bus messages/, /if you purge/]],
@@ -28,4 +26,9 @@ it.for([
   const warnings: readonly string[] = warn.mock.calls.map(([, text]) => text);
   expect(warnings).toHaveLength(Math.min(risks.length, 1));
   expect(warnings.flatMap((text) => text.split(". It "))).toEqual(risks.map((risk) => expect.stringMatching(risk)));
+});
+
+it("refuses a server that can strand queues or scheduled messages", async () => {
+  const checking = checkServer(fake({ info: { version: "2.12.8" } }), fake({}), fake({}));
+  await expect(checking).rejects.toThrow("2.12.9 is the minimum");
 });

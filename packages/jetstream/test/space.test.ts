@@ -11,7 +11,7 @@ it("reads the usage again before it refuses a write, since another application m
     requests,
     info: async () => ({
       config: { num_replicas: 1, allow_msg_schedules: undefined, max_bytes: undefined },
-      state: { bytes: 0, num_subjects: undefined },
+      state: { bytes: 0, messages: 0, last_seq: 0, num_subjects: undefined },
       cluster: undefined,
     }),
     name: "",

@@ -1,6 +1,6 @@
 // The one table of refusals: every row fits a reply text, whatever a client sent, and each code has its name.
 import { ReplyCode } from "@amqp/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Detail,
@@ -31,10 +31,10 @@ describe.each(ROWS)("the refusal %s", (name, row) => {
     expect(textIn(refuse(name), "shop")).toBe(refuse(name).text.replace("'/'", "'shop'"));
   });
 
-  it("fits a short string for every detail, and begins with its code's name", () => {
+  it("fits a short string for every detail, and begins with its code's name", async () => {
     const code = Object.entries(ReplyCode).find(([, number]) => number === row.code)?.[0];
     expect(code).toBeDefined();
-    fc.assert(
+    await fc.assert(
       fc.property(detail, (sent) => {
         const { replyText, replyCode } = toCloseReason(refuse(name, sent), undefined);
         expect(Buffer.byteLength(replyText)).toBeLessThanOrEqual(255);

@@ -84,10 +84,10 @@ const layouts = fc.constantFrom(
 );
 
 describe("law: a compiled condition is true exactly where the naive interpreter says so", () => {
-  it("as a JMS selector", () => {
+  it("as a JMS selector", async () => {
     const rules: Rules = { unlikeTypes: "F", orderedStrings: false, concatenation: false };
     const name = (property: string) => (/^\w$|^color$/.test(property) ? property : `"${property}"`);
-    fc.assert(
+    await fc.assert(
       fc.property(
         conditions(literal, true),
         layouts,
@@ -107,10 +107,10 @@ describe("law: a compiled condition is true exactly where the naive interpreter 
     );
   });
 
-  it("as a Service Bus filter", () => {
+  it("as a Service Bus filter", async () => {
     const rules: Rules = { unlikeTypes: "U", orderedStrings: true, concatenation: true };
     const name = (property: string) => (property === "x" ? "User.X" : `[${property.toUpperCase()}]`);
-    fc.assert(
+    await fc.assert(
       fc.property(
         conditions(values, false),
         layouts,

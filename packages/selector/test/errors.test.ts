@@ -84,8 +84,8 @@ describe("law: any text is compiled, or refused with a SelectorError whose posit
     ["selector", compileSelector],
     ["filter", (text: string) => compileFilter(text, { "@p": 1n })],
     ["action", (text: string) => compileAction(text, { "@p": 1n })],
-  ])("%s", (_name, compile) => {
-    fc.assert(
+  ])("%s", async (_name, compile) => {
+    await fc.assert(
       fc.property(soup, (text) => {
         let compiled: ReturnType<typeof compile>;
         try {

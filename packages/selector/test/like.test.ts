@@ -8,18 +8,21 @@ const like = (value: string, pattern: string): boolean =>
   compileFilter("value LIKE @pattern", { "@pattern": pattern })(() => value);
 
 describe("LIKE", () => {
-  it("law: % is any run of characters, _ is one, and the rest is itself", () => {
+  it("law: % is any run of characters, _ is one, and the rest is itself", async () => {
     const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 80, size: "max" });
     const pairs = fc.tuple(text("a", "a", "a", "b", "🥕", "\ud83e"), text("a", "a", "a", "b", "_", "%", "%", "🥕"));
     // Of a value's own characters some become wildcards, so that matches are as frequent as misses.
     const derived = fc
-      .tuple(text("a", "b", "c", "🥕"), fc.infiniteStream(fc.constantFrom("", "", "_", "%")))
+      .tuple(
+        text("a", "b", "c", "🥕"),
+        fc.iterator(fc.constantFrom("", "", "_", "%"), { minLength: Number.POSITIVE_INFINITY }),
+      )
       .map(([value, wildcards]): [string, string] => {
         const characters = Array.from(value, (character) => wildcards.next().value || character);
         return [value, characters.join("")];
       });
     let matched = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(pairs, derived), ([value, pattern]) => {
         const expected = isLike(value, pattern);
         matched += expected ? 1 : 0;

@@ -7,19 +7,11 @@ import { natsNow } from "@amqp/jetstream/util";
 import { SelectorError } from "@amqp/selector";
 import { atMost, within } from "@amqp/util";
 import { appliesTo, lacksRight } from "./auth/sas.ts";
+import { inNamespace, namespaceOf, pathOf, tokenOf, withoutNamespace } from "./descriptions/addresses.ts";
+import type { AuthorizationRule, Right } from "./descriptions/authorization-rules.ts";
 import {
-  inNamespace,
-  namespaceOf,
-  pathOf,
-  splitSubscription,
-  tokenOf,
-  withoutNamespace,
-} from "./descriptions/addresses.ts";
-import { type AuthorizationRule, checkAuthorizationRules, type Right } from "./descriptions/authorization-rules.ts";
-import {
-  checkLimits,
-  checkName,
-  checkSubscriptionName,
+  checkPath,
+  type EntityDescription,
   type EntityKind,
   IMMUTABLE_PROPERTIES,
   type Properties,
@@ -27,16 +19,19 @@ import {
   wholeProperties,
 } from "./descriptions/description.ts";
 import { DescriptionError, TooManyEntities } from "./descriptions/description-error.ts";
-import { checkForwarding, forwardsSessions, SESSIONS_NOT_FORWARDED } from "./descriptions/forwarding.ts";
+import { checkForwarding } from "./descriptions/forwarding.ts";
 import { checkRule, DEFAULT_RULE, type RuleDescription } from "./descriptions/rule.ts";
-import { checkTierCount, checkTierSize } from "./descriptions/tier.ts";
-import { counterOf, type MessageCounts, type StoredMessageCounts } from "./entities/counts.ts";
+import { checkTierCount } from "./descriptions/tier.ts";
+import { checkEntity, toKilobytes } from "./entities/checks.ts";
+import { counterOf, type MessageCounts } from "./entities/counts.ts";
 import { deleteEntity, empty, finishDeletion, tokensOf } from "./entities/deletion.ts";
 import type { EntityRecord } from "./entities/records.ts";
 import { SubscriptionRules } from "./entities/subscription-rules.ts";
-import { Explorer, type ServiceBusExplorer } from "./explorer/explorer.ts";
+import { longerLivesAfter } from "./entities/time-to-live.ts";
+import { ServiceBusExplorer } from "./explorer/explorer.ts";
 import type { Shared } from "./links/connection.ts";
-import { Messaging, type RestMessaging } from "./rest/messaging.ts";
+import { toLatest } from "./nats/batches.ts";
+import { RestMessaging } from "./rest/messaging.ts";
 
 /**
  * The cause of a failure. In order: HTTP 404, 409, 400, 409 for a concurrent change, and 403 for an oversized entity.
@@ -61,10 +56,7 @@ export interface Page {
 }
 
 /** A queue, topic or subscription of Azure Service Bus, as its administration shows it. */
-export interface AdministeredEntity {
-  readonly kind: EntityKind;
-  /** The path as it was written: `orders`, or `orders/Subscriptions/invoices` for a subscription. */
-  readonly path: string;
+export interface AdministeredEntity extends Omit<EntityDescription, "rules"> {
   /** The properties under Azure's names, as they were sent, with defaults for those that were left out. */
   readonly properties: Properties;
   readonly authorizationRules?: readonly AuthorizationRule[];
@@ -89,75 +81,6 @@ export interface RuntimeCounts extends MessageCounts {
   readonly correlationFilters?: number;
 }
 
-/** Paths and names are the same in whichever case. Every method may reject with an {@link AdministrationError}. */
-export interface ServiceBusAdministration {
-  /** The namespace's name: that of its key, or the one in the entity file. */
-  readonly name?: string | undefined;
-  /** The entities are sorted by name. */
-  list(kind: "queue" | "topic", page?: Page): Promise<readonly AdministeredEntity[]>;
-  subscriptions(topic: string, page?: Page): Promise<readonly AdministeredEntity[]>;
-  /** A queue, a topic or a subscription; undefined where there is none. */
-  get(path: string): Promise<AdministeredEntity | undefined>;
-  counts(path: string): Promise<RuntimeCounts>;
-  /** Counts the entities of a list together. One that was deleted since is empty. */
-  countAll(entities: readonly AdministeredEntity[]): Promise<ReadonlyMap<AdministeredEntity, RuntimeCounts>>;
-  /** @param rule the only one that a subscription is to begin with, in place of one that takes all messages */
-  create(
-    kind: EntityKind,
-    path: string,
-    properties: Properties,
-    rule?: RuleDescription,
-    authorizationRules?: readonly AuthorizationRule[],
-  ): Promise<AdministeredEntity>;
-  /**
-   * Replaces all properties: one that is left out has its default again. A function derives them from the present ones.
-   * Authorization rules stay unless they are given.
-   */
-  update(
-    path: string,
-    properties: Properties | ((present: Properties) => Properties),
-    authorizationRules?: readonly AuthorizationRule[],
-  ): Promise<AdministeredEntity>;
-  /** Deletes the entity with all its messages. A topic is deleted with its subscriptions. */
-  delete(path: string): Promise<void>;
-
-  rules(subscription: string, page?: Page): Promise<readonly RuleDescription[]>;
-  rule(subscription: string, name: string): Promise<RuleDescription | undefined>;
-  createRule(subscription: string, rule: RuleDescription): Promise<RuleDescription>;
-  updateRule(subscription: string, rule: RuleDescription): Promise<RuleDescription>;
-  deleteRule(subscription: string, name: string): Promise<void>;
-
-  /** Sends and receives the messages of an entity. */
-  messaging(path: string): RestMessaging;
-  /** Browses and moves messages in every namespace, for operators. */
-  readonly explorer: ServiceBusExplorer;
-  /**
-   * Returns the administration for the namespace that the key of a token has. The key of a single entity is found by
-   * `path`.
-   */
-  of(token: string, remote: string, path?: string): Promise<ServiceBusAdministration>;
-  /**
-   * Returns this administration for one client: a change that has written nothing when the signal aborts is discarded.
-   */
-  until(signal: AbortSignal): ServiceBusAdministration;
-  /** Deletes all messages, with what is remembered of them and of sessions. Clients keep their links. */
-  empty(): Promise<void>;
-  /** Deletes all entities. */
-  clear(): Promise<void>;
-  /** Leaves exactly the entities of the entity file, without messages. */
-  reset(): Promise<void>;
-  /** Stores a message that nobody reads. Rejects where none can be stored, after two seconds at the latest. */
-  probe(): Promise<void>;
-
-  /** Whether a client of that address may do everything, since it can sign with the key that everybody knows. */
-  isOpenTo(remote: string): boolean;
-  /**
-   * Checks a token as $cbs does, also one in an HTTP header: undefined where it allows that, otherwise a sentence.
-   * `remote`: the client's `address:port`. Without a `right`, any valid token for the path is enough.
-   */
-  authorize(token: string, remote: string, path: string, right: Right | undefined): Promise<string | undefined>;
-}
-
 type NamedEntity = Pick<AdministeredEntity, "kind" | "path">;
 
 /** A write is retried when someone else changes the same entity. */
@@ -166,10 +89,9 @@ const MAX_WRITE_ATTEMPTS = 100;
 const FORWARD_TIMEOUT_MS = 10_000;
 /** A probe fails if JetStream has not stored its message by then. */
 const PROBE_TIMEOUT_MS = 2_000;
-/** The largest message of Azure's Premium tier. */
-const PREMIUM_MESSAGE_KILOBYTES = 102_400;
 
-export class Administration implements ServiceBusAdministration {
+/** Paths and names are the same in whichever case. Every method may reject with an {@link AdministrationError}. */
+export class ServiceBusAdministration {
   readonly #shared: Shared;
   readonly #namespace: string;
   /** Created by {@link of}: tokens of other namespaces are refused. */
@@ -183,29 +105,39 @@ export class Administration implements ServiceBusAdministration {
     this.#isBound = namespace !== undefined;
   }
 
+  /** The namespace's name: that of its key, or the one in the entity file. */
   get name(): string | undefined {
     return this.#namespace || this.#shared.name;
   }
 
+  /**
+   * Returns the administration for the namespace that the key of a token has. The key of a single entity is found by
+   * `path`.
+   */
   async of(token: string, remote: string, path = ""): Promise<ServiceBusAdministration> {
     const authorization = await this.#shared.authorize(withoutScheme(token), remote, path);
-    return new Administration(
+    return new ServiceBusAdministration(
       this.#shared,
       typeof authorization === "string" ? this.#namespace : authorization.namespace,
       this.#signal,
     );
   }
 
+  /**
+   * Returns this administration for one client: a change that has written nothing when the signal aborts is discarded.
+   */
   until(signal: AbortSignal): ServiceBusAdministration {
-    return new Administration(this.#shared, this.#isBound ? this.#namespace : undefined, signal);
+    return new ServiceBusAdministration(this.#shared, this.#isBound ? this.#namespace : undefined, signal);
   }
 
+  /** Browses and moves messages in every namespace, for operators. */
   get explorer(): ServiceBusExplorer {
-    return new Explorer(this.#shared, this.#signal);
+    return new ServiceBusExplorer(this.#shared, this.#signal);
   }
 
+  /** Sends and receives the messages of an entity. */
   messaging(path: string): RestMessaging {
-    return new Messaging(this.#shared.entities, this.#shared.store, this.#pathOf(path), this.#signal);
+    return new RestMessaging(this.#shared.entities, this.#shared.store, this.#pathOf(path), this.#signal);
   }
 
   /** The namespaced path of an entity, from the path that its clients use. */
@@ -219,6 +151,7 @@ export class Administration implements ServiceBusAdministration {
     return this.#shared.records.all.filter(({ path }) => namespaceOf(pathOf(path)) === this.#namespace);
   }
 
+  /** The entities are sorted by name. */
   async list(kind: "queue" | "topic", page: Page = {}): Promise<readonly AdministeredEntity[]> {
     await this.#shared.store.catchUp();
     return pageOf(
@@ -228,13 +161,13 @@ export class Administration implements ServiceBusAdministration {
   }
 
   async subscriptions(topic: string, page: Page = {}): Promise<readonly AdministeredEntity[]> {
-    const { kind } = await this.#find(topic);
-    if (kind !== "topic") throw new AdministrationError("not-found", `'${topic}' is not a topic`);
+    await this.#requireTopic(topic);
     await this.#shared.store.catchUp();
     const subscriptions = pageOf(this.#shared.records.subscriptions(this.#pathOf(topic)), page);
     return subscriptions.map((record) => this.#toAdministered(record));
   }
 
+  /** A queue, a topic or a subscription; undefined where there is none. */
   async get(path: string): Promise<AdministeredEntity | undefined> {
     const record = await this.#shared.records.read(this.#pathOf(path));
     return record === undefined || record.isEnding === true ? undefined : this.#toAdministered(record);
@@ -245,46 +178,39 @@ export class Administration implements ServiceBusAdministration {
     return await (await this.#counterFor([entity]))(entity);
   }
 
+  /** Counts the entities of a list together. One that was deleted since is empty. */
   async countAll(entities: readonly AdministeredEntity[]): Promise<ReadonlyMap<AdministeredEntity, RuntimeCounts>> {
     const count = await this.#counterFor(entities);
     return new Map(await Promise.all(entities.map(async (entity) => [entity, await count(entity)] as const)));
   }
 
   /** Returns a function that counts one of these entities. Its calls share their requests. */
-  async #counterFor(entities: readonly NamedEntity[]): Promise<(entity: NamedEntity) => Promise<RuntimeCounts>> {
-    const { store } = this.#shared;
-    const count = await counterOf(store, entities.length);
-    let measuring: ReturnType<typeof store.admission.sizes> | undefined;
-    return async (entity) => {
-      const token = tokenOf(this.#pathOf(entity.path));
-      const counts = await count({ kind: entity.kind, path: this.#pathOf(entity.path) });
-      const mayHaveBytes = entity.kind === "topic" || Object.values(counts).some((each) => each > 0);
-      if (!mayHaveBytes) return await this.#toRuntimeCounts(entity, counts, 0);
-      measuring ??= store.admission.sizes();
-      return await this.#toRuntimeCounts(entity, counts, (await measuring).of(token));
-    };
-  }
-
-  async #toRuntimeCounts(
-    { kind, path }: NamedEntity,
-    counts: StoredMessageCounts,
-    size: number,
-  ): Promise<RuntimeCounts> {
+  async #counterFor({ length }: readonly NamedEntity[]): Promise<(entity: NamedEntity) => Promise<RuntimeCounts>> {
     const { store, records, entities } = this.#shared;
-    const accessedAt = Math.max(entities.accessedAt(this.#pathOf(path)), await store.accessedAt(this.#pathOf(path)));
-    const subscriptions = kind === "topic" ? records.subscriptions(this.#pathOf(path)) : [];
-    const rules = subscriptions.flatMap((each) => each.rules);
-    const correlationFilters = rules.filter(({ filter }) => typeof filter !== "string").length;
-    return {
-      ...counts,
-      transfer: 0,
-      size,
-      accessedAt,
-      subscriptions: subscriptions.length,
-      ...(kind === "topic" && { sqlFilters: rules.length - correlationFilters, correlationFilters }),
+    const count = await counterOf(store, length);
+    let measuring: ReturnType<typeof store.admission.sizes> | undefined;
+    return async ({ kind, path: written }) => {
+      const path = this.#pathOf(written);
+      const counts = await count({ kind, path });
+      const mayHaveBytes = kind === "topic" || Object.values(counts).some((each) => each > 0);
+      if (mayHaveBytes) measuring ??= store.admission.sizes();
+      const size = mayHaveBytes ? ((await measuring)?.of(tokenOf(path)) ?? 0) : 0;
+      const accessedAt = Math.max(entities.accessedAt(path), (await store.announcements?.accessedAt(path)) ?? 0);
+      const subscriptions = kind === "topic" ? records.subscriptions(path) : [];
+      const rules = subscriptions.flatMap((each) => each.rules);
+      const correlationFilters = rules.filter(({ filter }) => typeof filter !== "string").length;
+      return {
+        ...counts,
+        transfer: 0,
+        size,
+        accessedAt,
+        subscriptions: subscriptions.length,
+        ...(kind === "topic" && { sqlFilters: rules.length - correlationFilters, correlationFilters }),
+      };
     };
   }
 
+  /** @param rule the only one that a subscription is to begin with, in place of one that takes all messages */
   async create(
     kind: EntityKind,
     path: string,
@@ -308,17 +234,11 @@ export class Administration implements ServiceBusAdministration {
     };
     return await this.#inTurn(path, async () => {
       rules.forEach(checkRule);
-      const [topic, name] = kind === "subscription" ? (splitSubscription(written) ?? []) : [written];
-      checkName(topic);
-      if (kind === "subscription") {
-        checkSubscriptionName(name);
-        if ((await this.#find(topic ?? "")).kind !== "topic") {
-          throw new AdministrationError("not-found", `'${topic}' is not a topic`);
-        }
-      }
-      this.#checkLimits(record);
+      const topic = checkPath(kind, written);
+      if (kind === "subscription") await this.#requireTopic(topic);
+      checkEntity(record, store);
       if (store.tier !== undefined) {
-        const siblings = kind === "subscription" ? records.subscriptions(this.#pathOf(topic ?? "")) : this.#records;
+        const siblings = kind === "subscription" ? records.subscriptions(this.#pathOf(topic)) : this.#records;
         checkTierCount(
           record,
           siblings.filter((each) => pathOf(each.path) !== pathOf(own)),
@@ -340,6 +260,10 @@ export class Administration implements ServiceBusAdministration {
     });
   }
 
+  /**
+   * Replaces all properties: one that is left out has its default again. A function derives them from the present ones.
+   * Authorization rules stay unless they are given.
+   */
   async update(
     path: string,
     properties: Properties | ((present: Properties) => Properties),
@@ -352,7 +276,7 @@ export class Administration implements ServiceBusAdministration {
         const wanted =
           typeof properties === "function" ? properties(this.#toAdministered(present).properties) : properties;
         const record = { ...changed(present, wanted), ...(authorizationRules && { authorizationRules }) };
-        this.#checkLimits(record, present);
+        checkEntity(record, this.#shared.store, present);
         await this.#checkTargets(record);
         if (await records.write(record, present, this.#signal)) return record;
       }
@@ -365,30 +289,34 @@ export class Administration implements ServiceBusAdministration {
     return this.#toAdministered(written);
   }
 
+  /** Deletes the entity with all its messages. A topic is deleted with its subscriptions. */
   async delete(path: string): Promise<void> {
     const { records, store } = this.#shared;
     const deletion = { verdict: REQUESTED, signal: this.#signal };
     if (!(await deleteEntity(this.#pathOf(path), records, store, deletion))) throw missing(path);
   }
 
+  /** Deletes all messages, with what is remembered of them and of sessions. Clients keep their links. */
   async empty(): Promise<void> {
     await this.#shared.store.catchUp();
     const tokens = new Set(this.#records.flatMap(tokensOf));
     await empty((token) => tokens.has(token), this.#shared.store, this.#signal);
   }
 
+  /** Deletes all entities. */
   async clear(): Promise<void> {
     await this.#shared.namespaces.clear(this.#namespace, this.#signal);
   }
 
+  /** Leaves exactly the entities of the entity file, without messages. */
   async reset(): Promise<void> {
     await this.#checked(() => this.#shared.namespaces.reset(this.#namespace, this.#signal));
     await this.#shared.exchanges.follow();
   }
 
+  /** Stores a message that nobody reads. Rejects where none can be stored, after two seconds at the latest. */
   async probe(): Promise<void> {
-    const headers = { "Nats-Rollup": "sub" };
-    const message = { subject: `${this.#shared.store.root}.$probe`, headers, payload: new Uint8Array(0) };
+    const message = toLatest(`${this.#shared.store.root}.$probe`);
     if ((await within(PROBE_TIMEOUT_MS, this.#shared.store.append([message], { kind: "record" }))) === undefined)
       throw new Error(`JetStream has stored nothing for ${PROBE_TIMEOUT_MS} ms`);
   }
@@ -418,10 +346,15 @@ export class Administration implements ServiceBusAdministration {
     throw new AdministrationError("not-found", `there is no rule '${name}'`);
   }
 
+  /** Whether a client of that address may do everything, since it can sign with the key that everybody knows. */
   isOpenTo(remote: string): boolean {
     return this.#shared.isOpenTo(remote);
   }
 
+  /**
+   * Checks a token as $cbs does, also one in an HTTP header: undefined where it allows that, otherwise a sentence.
+   * `remote`: the client's `address:port`. Without a `right`, any valid token for the path is enough.
+   */
   async authorize(token: string, remote: string, path: string, right: Right | undefined): Promise<string | undefined> {
     const authorization = await this.#shared.authorize(withoutScheme(token), remote, path);
     if (typeof authorization === "string") return authorization;
@@ -438,6 +371,11 @@ export class Administration implements ServiceBusAdministration {
     return record;
   }
 
+  async #requireTopic(path: string): Promise<void> {
+    if ((await this.#find(path)).kind !== "topic")
+      throw new AdministrationError("not-found", `'${path}' is not a topic`);
+  }
+
   async #rulesOf(subscription: string): Promise<SubscriptionRules> {
     const { kind } = await this.#find(subscription);
     if (kind === "subscription")
@@ -448,29 +386,6 @@ export class Administration implements ServiceBusAdministration {
         this.#signal,
       );
     throw new AdministrationError("not-found", `'${subscription}' is not a subscription`);
-  }
-
-  /** An entity that exceeds a limit already, as `present`, can still be updated. */
-  #checkLimits(record: EntityRecord, present?: EntityRecord): void {
-    checkLimits(record);
-    if (forwardsSessions(record) && !(present && forwardsSessions(present)))
-      throw new DescriptionError(`${withoutNamespace(record.path)}: ${SESSIONS_NOT_FORWARDED}`);
-    checkAuthorizationRules(record.kind, record.authorizationRules);
-    const { tier, maxMessageSize: tierSize } = this.#shared.store;
-    const isResized = present === undefined || readOptions(present).maxBytes !== readOptions(record).maxBytes;
-    if (tier !== undefined && isResized) checkTierSize(record);
-    // Clients send back the size that they have read.
-    if (tier !== undefined && Number(record.properties.MaxMessageSizeInKilobytes) > toKilobytes(tierSize)) {
-      throw new AdministrationError(
-        "invalid",
-        "MaxMessageSizeInKilobytes can be raised only in Azure's Premium tier: omit it, or unset AMQP_SERVICEBUS_TIER",
-      );
-    }
-    // Start-up code for the Premium tier sets its limit. Senders are told the limit of NATS if that is lower.
-    const most = Math.max(PREMIUM_MESSAGE_KILOBYTES, toKilobytes(this.#shared.store.maxMessageSize));
-    const { maxMessageSize } = readOptions(record);
-    if (maxMessageSize === Number.POSITIVE_INFINITY || toKilobytes(maxMessageSize) <= most) return;
-    throw new AdministrationError("invalid", `MaxMessageSizeInKilobytes must be at most ${most}`);
   }
 
   /** Another gateway may have made the entities to which it forwards a moment ago. */
@@ -523,7 +438,8 @@ export class Administration implements ServiceBusAdministration {
 /** @throws AdministrationError where a property cannot be changed */
 function changed(present: EntityRecord, properties: Properties): EntityRecord {
   const now = natsNow();
-  const record: EntityRecord = { ...present, properties, updatedAt: now };
+  const longerLives = longerLivesAfter(present, { ...present, properties }, now);
+  const record: EntityRecord = { ...present, properties, longerLives, updatedAt: now };
   const before = wholeProperties(present);
   const after = wholeProperties(record);
   const fixed = IMMUTABLE_PROPERTIES.find((name) => before[name]?.toLowerCase() !== after[name]?.toLowerCase());
@@ -540,10 +456,6 @@ function changed(present: EntityRecord, properties: Properties): EntityRecord {
   const { lockDuration: duration } = readOptions(present);
   const { lockDuration } = readOptions(record);
   return duration <= lockDuration ? record : { ...record, longerLocks: { duration, until: now + duration } };
-}
-
-function toKilobytes(octets: number): number {
-  return Math.floor(octets / 1_024);
 }
 
 function pageOf<T>(all: readonly T[], { skip = 0, top = Number.POSITIVE_INFINITY }: Page): readonly T[] {

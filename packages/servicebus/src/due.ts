@@ -2,13 +2,13 @@
 // that are due, and those that other NATS clients write there. One consumer serves all entities and gateways. It is
 // read ahead, and the entities take turns, so that the backlog of one does not delay the others.
 
-import type { Log, Pull } from "@amqp/core/ports";
+import type { Pull } from "@amqp/core/ports";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import { TaskStatus, untilDone } from "@amqp/jetstream/util";
 import { type Backoff, backoffMs } from "@amqp/util";
 import { DueBacklog, type DueMessage } from "./due-backlog.ts";
 import { readMessage, withId } from "./message.ts";
-import { StorageFullError, storedBytes } from "./nats/admission.ts";
+import { StorageFullError } from "./nats/admission.ts";
 import type { NewMessage } from "./nats/batches.ts";
 import type { Store } from "./nats/store.ts";
 import { Records } from "./queue/records.ts";
@@ -40,7 +40,6 @@ export interface DueTargets {
 
 export class DueMessages implements DeliverySink {
   readonly #store: Store;
-  readonly #log: Log;
   readonly #status: TaskStatus;
   readonly #records: Records;
   readonly #targets: DueTargets;
@@ -54,13 +53,12 @@ export class DueMessages implements DeliverySink {
   /** Undefined while no message waits. */
   #sending: Promise<void> | undefined;
 
-  constructor(store: Store, log: Log, targets: DueTargets) {
+  constructor(store: Store, targets: DueTargets) {
     this.#store = store;
-    this.#log = log;
     this.#status = new TaskStatus({
       name: "servicebus-schedule",
       failure: "scheduled messages could not be enqueued",
-      log,
+      log: store.log,
     });
     this.#targets = targets;
     this.#backlog = new DueBacklog(store, {
@@ -118,7 +116,7 @@ export class DueMessages implements DeliverySink {
     const task = {
       name: "servicebus-schedule-consumer",
       failure: "the consumer of scheduled messages could not be created",
-      log: this.#log,
+      log: this.#store.log,
       delayMs: REOPEN_DELAY_MS,
       isWanted: (): boolean => !this.#isClosed,
     };
@@ -200,7 +198,7 @@ export class DueMessages implements DeliverySink {
   async #joinsBacklog(due: DueMessage, target: Target): Promise<boolean> {
     const stored = due.neededBytes === undefined ? await this.#store.get({ seq: due.sequence }) : undefined;
     const copies = stored === undefined ? [] : target.copies(readMessage(stored.payload));
-    if (copies.length > 1) this.#backlog.add({ ...due, neededBytes: storedBytes(copies) });
+    if (copies.length > 1) this.#backlog.add({ ...due, neededBytes: this.#store.admission.roomFor(copies) });
     return copies.length > 1;
   }
 
@@ -210,7 +208,7 @@ export class DueMessages implements DeliverySink {
       if ((await this.#store.append(messages, { kind: "forward" })) === undefined) throw new Error(CONTESTED_TEXT);
     } catch (error) {
       if (!(error instanceof StorageFullError)) throw error;
-      this.#backlog.add({ ...due, neededBytes: storedBytes(messages) });
+      this.#backlog.add({ ...due, neededBytes: this.#store.admission.roomFor(messages) });
       return;
     }
     await this.#store.remove(sequence);
@@ -219,7 +217,7 @@ export class DueMessages implements DeliverySink {
   }
 
   #failed({ subject, ackSubject, attempts }: DueMessage, error: unknown): undefined {
-    this.#log.warn({ err: error, subject }, "a due message could not be enqueued, and will be retried");
+    this.#store.log.warn({ err: error, subject }, "a due message could not be enqueued, and will be retried");
     this.#status.failed(error);
     this.#store.consumers.nak(ackSubject, backoffMs(REDELIVERY_BACKOFF, attempts));
   }

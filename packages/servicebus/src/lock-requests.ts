@@ -29,7 +29,7 @@ export async function findOrRelay(
   if (held !== undefined) return mayComplete(request) && (await dropIfVoided(store, held)) ? false : held;
   // A gateway that has missed the request during its reconnect may be back in time to prevent the adoption.
   for (let attempt = 0; attempt < 2; attempt++) {
-    const isDone = await store.relay(request);
+    const isDone = await store.announcements?.relay(request);
     if (isDone === true && request.action !== "hand-over") return true;
     const adopted = await queue.adoptions.adopt(tokenOf(request), { isHandedOver: isDone === true });
     if (adopted !== undefined) return adopted;
@@ -40,7 +40,7 @@ export async function findOrRelay(
 
 /** Answers another gateway; false if this one does not hold the lock. */
 export async function settleHere(store: Store, entities: Entities, request: LockRequest): Promise<boolean> {
-  const held = entities.find(request.path)?.queue?.find(tokenOf(request));
+  const held = await entities.find(request.path)?.queue?.adoptions.find(tokenOf(request));
   if (held === undefined) return false;
   held.hasMoved = true;
   if (mayComplete(request) && (await dropIfVoided(store, held))) return false;

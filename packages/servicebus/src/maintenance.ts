@@ -8,6 +8,8 @@ import { IDLE_SWEEP_INTERVAL_MS } from "./entities/idle.ts";
 import type { Shared } from "./links/connection.ts";
 import type { Queue } from "./queue/queue.ts";
 
+type Task = ConstructorParameters<typeof TaskStatus>[0];
+
 const RECORDS_INTERVAL_MS = 1_000;
 const SIZES_INTERVAL_MS = 5_000;
 const RECOVERY_INTERVAL_MS = 30_000;
@@ -18,12 +20,8 @@ export function startMaintenance(
   { entities, idle, store, log }: Pick<Shared, "entities" | "idle" | "store" | "log">,
   lifetime: Lifetime,
 ): void {
-  const sweep = new TaskStatus({ name: "servicebus-auto-delete", failure: "the check for idle entities failed", log });
-  const journal = new TaskStatus({
-    name: "servicebus-journal",
-    failure: "the check for unfinished large writes failed",
-    log,
-  });
+  const sweep = { name: "servicebus-auto-delete", failure: "the check for idle entities failed", log };
+  const journal = { name: "servicebus-journal", failure: "the check for unfinished large writes failed", log };
   const recovery = { name: "servicebus-recovery", failure: "the check for skipped messages failed", log };
   // One status per queue, so that healthy queues do not hide one that keeps failing.
   const recoveries = new WeakMap<Queue, TaskStatus>();
@@ -39,16 +37,10 @@ export function startMaintenance(
       await report(status, queue.recover(hasMessages));
     }
   };
-  const leftovers = new TaskStatus({
-    name: "servicebus-session-consumers",
-    failure: "the check for unused consumers of sessions failed",
-    log,
-  });
   lifetime.every(SIZES_INTERVAL_MS, () => store.admission.measureAhead(store.streamBytes));
   lifetime.every(RECOVERY_INTERVAL_MS, recover);
-  lifetime.every(RECOVERY_INTERVAL_MS, () => report(leftovers, store.consumers.deleteLeftovers()));
-  lifetime.every(IDLE_SWEEP_INTERVAL_MS, () => report(sweep, idle.sweep()));
-  lifetime.every(JOURNAL_INTERVAL_MS, () => report(journal, store.journal.recover(JOURNAL_INTERVAL_MS)));
+  repeat(lifetime, IDLE_SWEEP_INTERVAL_MS, sweep, () => idle.sweep());
+  repeat(lifetime, JOURNAL_INTERVAL_MS, journal, () => store.journal.recover(JOURNAL_INTERVAL_MS));
 }
 
 /** Reads the changes that no announcement has brought: this gateway had no lease, or their writer failed or died. */
@@ -57,11 +49,7 @@ export function followRecords(
   gateways: Gateways,
   lifetime: Lifetime,
 ): void {
-  const status = new TaskStatus({
-    name: "servicebus-records",
-    failure: "changes of entities could not be read",
-    log: store.log,
-  });
+  const task = { name: "servicebus-records", failure: "changes of entities could not be read", log: store.log };
   let seen: readonly string[] = [];
   const follow = async (): Promise<void> => {
     await store.catchUp();
@@ -71,16 +59,17 @@ export function followRecords(
     seen = lapsed;
     await records.checkForPurge();
   };
-  lifetime.every(RECORDS_INTERVAL_MS, () => report(status, follow()));
+  repeat(lifetime, RECORDS_INTERVAL_MS, task, follow);
 }
 
 export function followExchanges({ exchanges, log }: Shared, lifetime: Lifetime): void {
-  const binding = new TaskStatus({
-    name: "servicebus-exchange-bind",
-    failure: "exchanges could not be bound to their topics",
-    log,
-  });
-  lifetime.every(RECOVERY_INTERVAL_MS, () => report(binding, exchanges.followChanges()));
+  const task = { name: "servicebus-exchange-bind", failure: "exchanges could not be bound to their topics", log };
+  repeat(lifetime, RECOVERY_INTERVAL_MS, task, () => exchanges.followChanges());
+}
+
+function repeat(lifetime: Lifetime, intervalMs: number, task: Task, work: () => Promise<void>): void {
+  const status = new TaskStatus(task);
+  lifetime.every(intervalMs, () => report(status, work()));
 }
 
 function report(status: TaskStatus, work: Promise<void>): Promise<void> {

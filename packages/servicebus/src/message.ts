@@ -44,6 +44,16 @@ const ANNOTATION = {
   /** Stored with a dead letter, and never delivered. */
   firstEnqueuedTime: "x-opt-amqp-gateway-enqueued-time",
 } as const;
+/** Azure's system properties that are fields of the properties section, except for the content type. */
+export const SYSTEM_FIELDS = {
+  MessageId: "messageId",
+  CorrelationId: "correlationId",
+  SessionId: "groupId",
+  Label: "subject",
+  To: "to",
+  ReplyTo: "replyTo",
+  ReplyToSessionId: "replyToGroupId",
+} as const;
 export const PARTITION_KEY = "x-opt-partition-key";
 /** The latest time that JetStream can schedule for: it counts nanoseconds in 63 bits. */
 const MAX_SCHEDULED_TIME_MS = 9_214_646_400_000n;
@@ -160,7 +170,7 @@ export function partitionKeyOf(message: Message): string | undefined {
   return textOf(lookup(message.messageAnnotations, PARTITION_KEY));
 }
 
-/** A dead letter keeps the time at which its message was enqueued. Those of earlier releases have only `storedAt`. */
+/** A dead letter keeps the time at which its message was enqueued. One that is stored without it has `storedAt`. */
 function enqueuedTimeOfDeadLetter(letter: Message, storedAt: number): number {
   const time = lookup(letter.messageAnnotations, ANNOTATION.firstEnqueuedTime);
   return typeof time === "bigint" && time >= 0n && time <= storedAt ? Number(time) : storedAt;
@@ -197,6 +207,11 @@ export function timeToLive(message: Message): number {
   return Number(absoluteExpiryTime - creationTime);
 }
 
+/** The properties from which clients read the expiry. They take their difference for the time to live. */
+export function expiryTimes(from: number, ttl: number): { creationTime: bigint; absoluteExpiryTime: bigint } {
+  return { creationTime: BigInt(from), absoluteExpiryTime: BigInt(Math.min(from + ttl, MAX_EXPIRY_MS)) };
+}
+
 /** A stored message as a client is given it. @throws CodecError */
 export function toDelivered(read: Message, stored: Facts): readonly Uint8Array[] {
   // The message of another NATS client may lack an id, and gets the same one at each delivery.
@@ -218,13 +233,9 @@ export function toDelivered(read: Message, stored: Facts): readonly Uint8Array[]
     deliveryAnnotations: annotateDelivery(message.deliveryAnnotations, facts.lockToken),
   });
   if (ttl === Number.POSITIVE_INFINITY) return pieces;
-  // Clients read the expiry from these properties, and take their difference for the time to live.
   const scheduledAt = facts.state === MessageState.SCHEDULED ? annotatedTime(message) : undefined;
   const enqueuedAt = Math.min(Math.max(facts.time, scheduledAt ?? 0), MAX_EXPIRY_MS);
-  const times = {
-    creationTime: BigInt(enqueuedAt),
-    absoluteExpiryTime: BigInt(Math.min(enqueuedAt + ttl, MAX_EXPIRY_MS)),
-  };
+  const times = expiryTimes(enqueuedAt, ttl);
   const properties = encodeSections({ properties: { ...message.properties, ...times } }).slice("properties");
   return [...pieces.slice(0, -1), properties, changed.slice("application-properties", "footer")];
 }

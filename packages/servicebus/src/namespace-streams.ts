@@ -8,6 +8,7 @@ import type { Bucket, Watch } from "@amqp/topology";
 import { atMost } from "@amqp/util";
 import { pathFromToken, tokenOf } from "./descriptions/addresses.ts";
 import { EntityStream, type EntityStreamOptions } from "./entity-stream.ts";
+import { cacheOf } from "./nats/cache-names.ts";
 
 export interface NamespaceStreamsOptions {
   readonly placement: Placement;
@@ -91,7 +92,8 @@ export class NamespaceStreams {
     const pair = await connect();
     const { publishing, delivering } = pair;
     const { stream: name, replicas, maxBytes, tags } = own;
-    const tenant = { root: `${NAMESPACE_ROOT}.${token}`, announcements: `_AMQP.${owner?.bucket}.$sb.${token}`, tags };
+    const root = `${NAMESPACE_ROOT}.${token}`;
+    const tenant = { root, announcements: cacheOf(owner?.bucket, root), tags };
     const options = { ...this.#options, publishing, delivering, stream: name, replicas, maxBytes, tenant, log };
     const stream = await EntityStream.open(options).catch(async (error: unknown) => {
       await pair.close();

@@ -22,7 +22,7 @@
 //     queue.ts          delivers messages under locks (held-message.ts, locks.ts, lock-leases.ts)
 //     adoptions.ts      continues the locks of other gateways
 //     settlement.ts     completes, abandons, defers and dead-letters them (records.ts, removals.ts,
-//                       dead-letter-reason.ts)
+//                       dead-letter-reason.ts, cut-details.ts)
 //     forwarding.ts     auto-forwarding, and recovery of skipped messages
 //     sessions.ts       sessions (free-sessions.ts finds the next one); leases.ts locks sessions and deferred messages
 //     duplicates.ts     duplicate detection
@@ -37,15 +37,16 @@
 //   nats/consumers.ts the JetStream consumers: creation, pulls, acknowledgements
 //   nats/voided-tokens.ts the lock tokens whose settlement has failed, on `amqp-sb.$voided.<gateway>`
 //   nats/write-kinds.ts the storage that each kind of write may use
+//   nats/prepaid.ts   the room that each message prepays for its settlement
 //   nats/writer.ts    admits and stores writes
 //   nats/store.ts     the stream. Below `amqp-sb.<entity>.`: `m.active`, `m.scheduled.<id>`, `m.due` messages;
 //                     `r.<sequence>` records; `l.<sequence>` and `k.<sequence>` leases; `d.<hash>` the ids of messages;
 //                     `used` the last use
 
-import type { Gateways, StreamState, VirtualHost } from "@amqp/core/ports";
+import type { StreamState, VirtualHost } from "@amqp/core/ports";
 import type { ConnectionNodes, NodeConnection, Nodes } from "@amqp/protocols/shared";
 import { isLocal, Lifetime } from "@amqp/util";
-import { Administration, type ServiceBusAdministration } from "./administration.ts";
+import { ServiceBusAdministration } from "./administration.ts";
 import { EntityKeys } from "./auth/entity-keys.ts";
 import type { Authorize } from "./auth/identities.ts";
 import {
@@ -60,17 +61,13 @@ import {
 } from "./auth/sas.ts";
 import { namespaceOf } from "./descriptions/addresses.ts";
 import type { EntityKind } from "./descriptions/description.ts";
-import type { EntityFile } from "./entities/file.ts";
-import { EntityStream } from "./entity-stream.ts";
+import { EntityStream, type EntityStreamOptions } from "./entity-stream.ts";
 import { TopicExchanges } from "./exchanges.ts";
 import { ServiceBusConnection, type Shared } from "./links/connection.ts";
 import { followExchanges } from "./maintenance.ts";
 import { NamespaceStreams, type NamespaceStreamsOptions } from "./namespace-streams.ts";
-import type { StoreOptions } from "./nats/store.ts";
 
-export interface ServiceBusOptions extends StoreOptions {
-  /** Applied when it starts; without it there are those that were made before. */
-  readonly entities?: EntityFile | undefined;
+export interface ServiceBusOptions extends Omit<EntityStreamOptions, "entityKeys" | "discards"> {
   /** The keys by which clients sign their tokens; undefined: the emulator's, as far as `emulatorKey` allows. */
   readonly keys: readonly SharedAccessKey[] | undefined;
   readonly emulatorKey?: "local" | "remote" | "always" | undefined;
@@ -84,7 +81,6 @@ export interface ServiceBusOptions extends StoreOptions {
   readonly identify: Authorize | undefined;
   /** Its exchanges feed the topics of their names. */
   readonly virtualHost: VirtualHost;
-  readonly gateways: Gateways;
   readonly namespaceStreams: NamespaceStreamsOptions;
 }
 
@@ -109,7 +105,7 @@ export class ServiceBus implements Nodes {
   private constructor(shared: Shared, streams: NamespaceStreams) {
     this.#shared = shared;
     this.#streams = streams;
-    this.administration = new Administration(shared);
+    this.administration = new ServiceBusAdministration(shared);
     followExchanges(shared, this.#lifetime);
   }
 

@@ -10,7 +10,8 @@ function stage() {
     streamBytes: 90,
     readAt: 0,
     settings: { num_replicas: undefined },
-    room: { clientBytes: 1_000 },
+    room: { clientBytes: 3_000 },
+    hasTooManySubjects: true,
     admit: vi.fn((): "admitted" | "full" | "wait" => "admitted"),
     async read() {
       space.readAt = Number.POSITIVE_INFINITY;

@@ -5,14 +5,10 @@ import type { ConsumerInfo } from "@amqp/jetstream/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { EntityConsumers } from "../src/nats/consumers.ts";
 
-const SESSION = `q$s${"0".repeat(18)}`;
 const at = (ms: number) => new Date(ms).toJSON();
 
 function stage(change: object) {
   const scene = {
-    name: SESSION,
-    filter: "sb.q.m.session._a",
-    leases: 0,
     position: 5,
     end: 9,
     first: 5,
@@ -24,7 +20,6 @@ function stage(change: object) {
   const info = fake<ConsumerInfo>({
     created: at(0),
     ts: at(scene.ageMs),
-    config: { filter_subject: scene.filter },
     num_ack_pending: scene.pending,
     delivered: { stream_seq: scene.position, consumer_seq: 1, last_active: undefined },
     ack_floor: { stream_seq: 2 },
@@ -35,12 +30,10 @@ function stage(change: object) {
     state: async () => ({ lastSequence: 9 }),
     isBeyondEnd: async (sequence: number) => sequence > scene.end,
     nextAbove: async () => scene.first,
-    subjects: async (subject?: string) => ({ size: subject === "sb.q.s._a" ? scene.leases : 0 }),
     consumers: {
       delete: deleted,
       pullSubject: String,
-      names: async () => [scene.name],
-      durable: async () => new Map([[scene.name, listed]]),
+      durable: async () => new Map([["q", listed]]),
       require: async () => info,
       infoOrLeaderless: async () => listed,
       create: async (_: object, terms: { isMisplaced(info: object): Promise<boolean> }) => {
@@ -70,11 +63,6 @@ it.for([
   ["open", { position: 10 }, 1],
   ["open", { ageMs: 249 }, 1],
   ["open", { ageMs: 249, first: 6 }, 0],
-  ["deleteLeftovers", {}, 1],
-  ["deleteLeftovers", { leases: 1 }, 0],
-  ["deleteLeftovers", { name: "q" }, 0],
-  ["deleteLeftovers", { filter: "sb.q.m.active" }, 0],
-  ["deleteLeftovers", { isLeaderless: true }, 0],
 ] as const)("%s with %j deletes %i", async ([method, change, deletions]) => {
   const { consumers, deleted } = stage(change);
   await consumers[method]("q", "subject", 1);

@@ -134,7 +134,7 @@ it("the expiry spares locked messages, locked sessions, and scheduled and young 
     clock: { now: () => 9_000 },
     restarts: 0,
   };
-  const queue = { options: { timeToLive: 1 }, mayBeHeld: async () => new Set([2]), expire: vi.fn() };
+  const queue = { timeToLiveAt: () => 1, mayBeHeld: async () => new Set([2]), expire: vi.fn() };
   const node = {
     queue,
     sessions: { mayBeHeld: async () => (message: { subject: string }) => message.subject.endsWith(".held") },

@@ -35,7 +35,7 @@ it.for([
   };
   const node = {
     queue: {
-      options: { timeToLive: 0 },
+      timeToLiveAt: () => 0,
       mayBeHeld: async () => new Set<number>(),
       async expire(sequence: number): Promise<undefined> {
         stored.delete(sequence);

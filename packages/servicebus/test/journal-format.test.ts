@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { NewMessage } from "../src/nats/batches.ts";
 import { decodeJournal, encodeJournal } from "../src/nats/journal-format.ts";
@@ -6,7 +6,7 @@ import { marksOf, toMark } from "../src/nats/marks.ts";
 
 const MARKS = ["a", "b", "a"].map((subject) => toMark(subject, 1_000));
 
-it("a journal gives back its messages, and which of them share a mark", () => {
+it("a journal gives back its messages, and which of them share a mark", async () => {
   const message = fc.record({
     subject: fc.string({ maxLength: 2 }),
     payload: fc.uint8Array({ max: 1, maxLength: 12 }).map((bytes) => Buffer.from(bytes)),
@@ -19,7 +19,7 @@ it("a journal gives back its messages, and which of them share a mark", () => {
       marks,
       marks.map((mark) => marksOf(messages).indexOf(mark)),
     ]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message), (messages) => {
       expect(shape(decodeJournal(encodeJournal(messages)))).toEqual(shape(messages));
     }),

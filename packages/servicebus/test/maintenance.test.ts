@@ -17,7 +17,6 @@ it("logs and counts persistent failures, also those of one queue among healthy o
   const entities = { queues: [{ name: "broken", recover: fail }, healthy] };
   const store = {
     journal: { recover: fail },
-    consumers: { deleteLeftovers: fail },
     admission: { measureAhead: vi.fn() },
     streamBytes: 0,
   };
@@ -41,7 +40,6 @@ it("logs and counts persistent failures, also those of one queue among healthy o
   );
   expect(backgroundFailures()).toMatchObject({
     "servicebus-recovery": 3,
-    "servicebus-session-consumers": 3,
     "servicebus-exchange-bind": 3,
     "servicebus-auto-delete": 1,
   });

@@ -1,5 +1,5 @@
 import { encodeMessage, fields, lookup, Message, typed } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { annotate, MessageState } from "../src/annotations.ts";
 import { BATCH_FORMAT, messagesOf, timeToLive, toDeadLetter, toDelivered, toStored } from "../src/message.ts";
@@ -12,7 +12,7 @@ function delivered(octets: Uint8Array, more: object = {}): Message {
 }
 
 describe("a message", () => {
-  it("is stored the same in whichever order a client writes its sections, also in a batch", () => {
+  it("is stored the same in whichever order a client writes its sections, also in a batch", async () => {
     const whole = new Message(
       encodeMessage({
         header: { durable: true },
@@ -41,7 +41,7 @@ describe("a message", () => {
       expect(Buffer.from(stored.octets)).toEqual(whole.octets);
       expect(delivered(stored.octets).deliveryAnnotations).toBeUndefined();
     });
-    fc.assert(property, { examples: [[[...parts]]] });
+    await fc.assert(property, { examples: [[[...parts]]] });
     expect(() => toStored(Buffer.concat([whole.octets, whole.slice("header")]))).toThrow("header is not allowed");
   });
 
@@ -121,8 +121,8 @@ describe("a message", () => {
 describe("the annotations of a message", () => {
   const positive = fc.maxSafeInteger().map(Math.abs);
 
-  it("law: is the same with and without annotations of its own", () => {
-    fc.assert(
+  it("law: is the same with and without annotations of its own", async () => {
+    await fc.assert(
       fc.property(positive, positive, positive, (sequence, time, lockedUntil) => {
         const told = { sequence, time, lockedUntil, state: MessageState.ACTIVE };
         const read = (present?: Parameters<typeof annotate>[0]) => {

@@ -1,5 +1,5 @@
 // The sizes of entities, against a list of messages that changes at random.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { type Listed, PAGE_MESSAGES } from "../src/nats/listing.ts";
 import { type MeasuredStore, Sizes } from "../src/nats/sizes.ts";
@@ -52,7 +52,7 @@ it("is within 5 % for any mix of sizes and deletions", async () => {
     deletesFrom: fc.nat(6_000),
     deletesFor: fc.constantFrom(0, 10, 3_000),
   });
-  const property = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 14 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 6, maxLength: 14 }), async (steps) => {
     const model = new Model();
     const sizes = new Sizes(model);
     for (const { token, count, bytes, deletesEvery, deletesFrom, deletesFor } of steps) {
@@ -73,7 +73,7 @@ it("is within 5 % for any mix of sizes and deletions", async () => {
 
 it.for([1, 20])("the remainder of a topic with %i subscriptions has no deleted bytes", async (width) => {
   const message = fc.record({ bytes: fc.constantFrom(5, 1_000, 250_000), isDeleted: fc.boolean() });
-  const property = fc.asyncProperty(fc.array(message, { minLength: 20, maxLength: 60 }), async (messages) => {
+  const property = fc.property(fc.array(message, { minLength: 20, maxLength: 60 }), async (messages) => {
     const model = new Model();
     const sizes = new Sizes(model);
     for (const [at, { bytes }] of messages.entries()) model.add(`t$${at % width}`, 1, bytes);

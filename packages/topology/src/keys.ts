@@ -18,7 +18,7 @@ export interface BindingPlace {
 
 /** The entity that a key of the bucket names. A binding's arguments are in its record; its key has their hash. */
 export type ParsedKey =
-  | { readonly kind: "exchange" | "queue" | "replica" | "tenant-replica"; readonly name: string }
+  | { readonly kind: "exchange" | "queue" | "gateway"; readonly name: string }
   | { readonly kind: "binding"; readonly queue: string; readonly exchange: string; readonly key: string }
   | { readonly kind: "fleet" | "leader" };
 
@@ -64,7 +64,7 @@ export function replicaKey(gateway: string): string {
   return `r.${word(gateway)}`;
 }
 
-/** Parses a key; undefined for one that this version does not know (a newer gateway's, or a foreign one). */
+/** Parses a key; undefined for an unknown one. */
 export function parseKey(key: string): ParsedKey | undefined {
   if (key === FLEET_KEY) return { kind: "fleet" };
   if (key === LEADER_KEY) return { kind: "leader" };
@@ -76,10 +76,7 @@ export function parseKey(key: string): ParsedKey | undefined {
     case "q":
       return second === undefined ? { kind: "queue", name: first } : undefined;
     case "r":
-      return second === undefined ? { kind: "replica", name: first } : undefined;
-    case "o":
-      // A key of a tenant's namespace. Only its gateway leases are parsed here.
-      return second === "r" && third !== undefined ? { kind: "tenant-replica", name: third } : undefined;
+      return second === undefined ? { kind: "gateway", name: first } : undefined;
     case "b":
       if (second === undefined || third?.startsWith("k") !== true) return undefined;
       return {

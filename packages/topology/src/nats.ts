@@ -66,7 +66,7 @@ export async function openBucket(connection: NatsClient, options: BucketOptions 
     const { allow_msg_ttl: expires, subject_delete_marker_ttl: marks } = (await provisioner.update(spec)).config;
     // An older server silently ignores settings that it does not know.
     if (!expires || !marks) {
-      throw new Error("the NATS server cannot expire single keys of a bucket; use nats-server 2.12.5 or newer");
+      throw new Error("the NATS server cannot expire single keys of a bucket; use nats-server 2.12.9 or newer");
     }
   }
   const requests = clientRequests(connection, {

@@ -9,7 +9,7 @@ import {
   toFilters,
   toSubject,
 } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { BindingRecord, ExchangeRecord, Interval, QueueRecord } from "../src/entities.ts";
 import { bindingKey, exchangeKey, queueKey } from "../src/keys.ts";
 import { exchangeRecord, queueRecord } from "./records.ts";

@@ -1,5 +1,5 @@
 import { antichain, matches } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TopologyCache } from "../src/cache.ts";
 import type { Interval } from "../src/entities.ts";
@@ -9,8 +9,20 @@ import { EXCHANGES, interval, Model, QUEUES, ROUTING_KEYS, steps, subjectOf } fr
 import { exchangeRecord, queueRecord } from "./records.ts";
 
 describe("Mirror", () => {
-  it("law: after any log of entries it routes, holds and filters as the records say", () => {
-    fc.assert(
+  it("counts a binding only while it is in force, although its record stays for its messages", () => {
+    const cache = new TopologyCache("amqp");
+    const key = bindingKey({ queue: "q", exchange: "x", key: "k", arguments: "" });
+    const open: Interval = { from: 1, queueId: 1, exchangeId: 2, kind: "topic" };
+    const closed = { ...open, until: 5 };
+    const counts = [[open], [open], [closed], [closed, { ...open, from: 7 }], undefined].map((intervals, index) => {
+      cache.apply({ key, value: intervals && encodeRecord({ arguments: "", intervals }), revision: index + 1 });
+      return cache.size.bindings;
+    });
+    expect(counts).toEqual([1, 1, 0, 1, 0]);
+  });
+
+  it("law: after any log of entries it routes, holds and filters as the records say", async () => {
+    await fc.assert(
       fc.property(steps, (log) => {
         const mirror = new TopologyCache("amqp");
         const model = new Model();
@@ -53,9 +65,9 @@ describe("Mirror", () => {
     );
   });
 
-  it("law: the end of a closing interval decides exactly the undecided messages", () => {
+  it("law: the end of a closing interval decides exactly the undecided messages", async () => {
     const at = { queue: "q", exchange: "x", key: "k", arguments: "" };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(interval, { maxLength: 4 }), fc.nat(4), (some, more) => {
         // One life of the queue and the exchange, and a key that matches whatever the kind is.
         const closing = some.map((each) => ({ ...each, queueId: 2, exchangeId: 1 }));
@@ -85,8 +97,8 @@ describe("Mirror", () => {
     );
   });
 
-  it("law: a queue's filters match every message that it holds", () => {
-    fc.assert(
+  it("law: a queue's filters match every message that it holds", async () => {
+    await fc.assert(
       fc.property(steps, (log) => {
         const mirror = new TopologyCache("amqp");
         const model = new Model();
@@ -110,9 +122,9 @@ describe("Mirror", () => {
     );
   });
 
-  it("law: a key of the bucket parses back to its entity", () => {
+  it("law: a key of the bucket parses back to its entity", async () => {
     const name = fc.stringMatching(/^[A-Za-z0-9_-]{1,128}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(
         name,
         name,
@@ -124,7 +136,7 @@ describe("Mirror", () => {
           expect(parseKey(spelled)).toEqual({ kind: "binding", queue, exchange, key });
           expect(parseKey(queueKey(queue))).toEqual({ kind: "queue", name: queue });
           expect(parseKey(exchangeKey(exchange))).toEqual({ kind: "exchange", name: exchange });
-          expect(parseKey(replicaKey(queue))).toEqual({ kind: "replica", name: queue });
+          expect(parseKey(replicaKey(queue))).toEqual({ kind: "gateway", name: queue });
         },
       ),
     );

@@ -112,8 +112,8 @@ describe("two gateways", () => {
     await one.createQueue("q", queueRecord());
     while (two.queue("q") === undefined) await new Promise((resolve) => setTimeout(resolve, 5));
     await bucket.refresh("r.dies", Buffer.from("{}"), 0, 1_000);
-    while (!two.replicas().has("dies")) await new Promise((resolve) => setTimeout(resolve, 5));
-    while (two.replicas().has("dies") || one.replicas().has("dies"))
+    while (!two.gateways().has("dies")) await new Promise((resolve) => setTimeout(resolve, 5));
+    while (two.gateways().has("dies") || one.gateways().has("dies"))
       await new Promise((resolve) => setTimeout(resolve, 5));
     await Promise.all([one.close(), two.close()]);
   });

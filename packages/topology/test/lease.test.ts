@@ -32,7 +32,7 @@ describe.concurrent("Lease", () => {
     watching = await Topology.open(await openBucket(await server.connect()), { root: "amqp", lost });
     watching.listen({
       queueChanged: () => {},
-      replicaChanged: (id, alive, isReleased) =>
+      gatewayChanged: (id, alive, isReleased) =>
         seen.push(`${id} ${alive ? "alive" : isReleased ? "released" : "expired"}`),
     });
   });
@@ -49,12 +49,12 @@ describe.concurrent("Lease", () => {
       await sleep(100);
       expect(lease.held()).toBe(true);
     }
-    expect(watching.replicas().get("a")?.value).toEqual({ id: "a" });
+    expect(watching.gateways().get("a")?.value).toEqual({ id: "a" });
     const released = lease.release();
     expect(lease.held()).toBe(false);
     await released;
     await watching.sync();
-    expect(watching.replicas().has("a")).toBe(false);
+    expect(watching.gateways().has("a")).toBe(false);
     expect(seenOf("a")).toEqual(["a alive", "a released"]);
     expect(lapsed).toBe(0);
     await lease.release();
@@ -68,13 +68,13 @@ describe.concurrent("Lease", () => {
     const cut = cutOff(bucket, () => calls++ > 0);
     let lapsed = 0;
     const lease = held(await Lease.take(cut, "r.c", { id: "c" }, { ttl: 1_000, lapsed: () => lapsed++ }));
-    await until(() => watching.replicas().has("c"));
+    await until(() => watching.gateways().has("c"));
     while (lease.held()) {
-      expect(watching.replicas().has("c")).toBe(true);
+      expect(watching.gateways().has("c")).toBe(true);
       await sleep(5);
     }
     expect(lapsed).toBe(1);
-    await until(() => !watching.replicas().has("c"));
+    await until(() => !watching.gateways().has("c"));
     expect(seenOf("c")).toEqual(["c alive", "c expired"]);
     expect(lapsed).toBe(1);
   });
@@ -91,7 +91,7 @@ describe.concurrent("Lease", () => {
     }
     expect(lapsed).toBe(1);
     await lease.release();
-    await until(() => !watching.replicas().has("d"));
+    await until(() => !watching.gateways().has("d"));
   });
 
   it("lapses at once if another writer changes or deletes the key, and leaves the key alone", async () => {
@@ -167,7 +167,7 @@ describe.concurrent("Lease", () => {
     // On a busy machine it may take as long as the lease: then it is no such restart, and there is another one.
     while ((await restart()) > 1_500) {
       await lease.release();
-      await until(() => !watching.replicas().has("h"));
+      await until(() => !watching.gateways().has("h"));
       lease = await take();
       lapsed = 0;
     }
@@ -176,7 +176,7 @@ describe.concurrent("Lease", () => {
     await server.restart(4_500);
     expect(lease.held()).toBe(false);
     await until(() => lapsed === 1);
-    await until(() => !watching.replicas().has("h"));
+    await until(() => !watching.gateways().has("h"));
   });
 });
 

@@ -1,8 +1,8 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { encodeManifest, Manifest } from "../src/nats/manifest.ts";
 
-it("hides exactly the covered revisions that it does not list", () => {
+it("hides exactly the covered revisions that it does not list", async () => {
   const property = fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 200 })), fc.nat(2 ** 30), (live, base) => {
     const value = encodeManifest(
       base + 200,
@@ -13,7 +13,7 @@ it("hides exactly the covered revisions that it does not list", () => {
     for (let offset = 1; offset < 210; offset++)
       expect(manifest.hides(base + offset)).toBe(offset <= 200 && !live.includes(offset));
   });
-  fc.assert(property, { seed: 59, numRuns: 30 });
+  await fc.assert(property, { seed: 59, numRuns: 30 });
 });
 
 it("hides nothing if it is cut short, or was copied to a bucket with lower revisions", () => {

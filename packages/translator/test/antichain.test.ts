@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { antichain, intersects, isDisjoint, isSubset, matches } from "../src/index.ts";
-import { filters, law, subjects } from "./arbitraries.ts";
+import { filters, subjects } from "./arbitraries.ts";
 import { effort } from "./effort.ts";
 
 const sets = fc.array(filters, { maxLength: 12 });
@@ -25,8 +25,8 @@ describe("isSubset", () => {
     expect(isSubset(a, b)).toBe(expected);
   });
 
-  it("law: it says what comparing every subject says", () => {
-    law(
+  it("law: it says what comparing every subject says", async () => {
+    await fc.assert(
       fc.property(filters, filters, (a, b) => {
         const brute = subjects.every((subject) => !matches(a, subject) || matches(b, subject));
         expect(isSubset(a, b), `${a} within ${b}`).toBe(brute);
@@ -48,8 +48,8 @@ describe("intersects", () => {
     expect(intersects(a, b)).toBe(expected);
   });
 
-  it("law: it says that some subject matches both, as comparing every subject does", () => {
-    law(
+  it("law: it says that some subject matches both, as comparing every subject does", async () => {
+    await fc.assert(
       fc.property(filters, filters, (a, b) => {
         expect(intersects(a, b)).toBe(subjects.some((subject) => matches(a, subject) && matches(b, subject)));
       }),
@@ -57,8 +57,8 @@ describe("intersects", () => {
     );
   });
 
-  it("law: an antichain is disjoint exactly where no two of its members meet", () => {
-    law(
+  it("law: an antichain is disjoint exactly where no two of its members meet", async () => {
+    await fc.assert(
       fc.property(sets, (set) => {
         const chain = antichain(set);
         const meet = chain.some((a, place) => chain.slice(place + 1).some((b) => intersects(a, b)));
@@ -75,8 +75,8 @@ describe("antichain", () => {
     expect(antichain([])).toEqual([]);
   });
 
-  it("law: no member is a subset of another", () => {
-    law(
+  it("law: no member is a subset of another", async () => {
+    await fc.assert(
       fc.property(sets, (set) => {
         const chain = antichain(set);
         for (const a of chain) for (const b of chain) expect(isSubset(a, b)).toBe(a === b);
@@ -84,8 +84,8 @@ describe("antichain", () => {
     );
   });
 
-  it("law: the union is unchanged, and every member was given", () => {
-    law(
+  it("law: the union is unchanged, and every member was given", async () => {
+    await fc.assert(
       fc.property(sets, (set) => {
         const chain = antichain(set);
         expect(union(chain)).toEqual(union(set));
@@ -95,8 +95,8 @@ describe("antichain", () => {
     );
   });
 
-  it("law: idempotent, sorted, and independent of order and repetition", () => {
-    law(
+  it("law: idempotent, sorted, and independent of order and repetition", async () => {
+    await fc.assert(
       fc.property(
         sets.chain((set) =>
           fc.tuple(fc.constant(set), fc.shuffledSubarray([...set, ...set], { minLength: set.length * 2 })),
@@ -111,8 +111,8 @@ describe("antichain", () => {
     );
   });
 
-  it("law: it is what comparing all pairs gives", () => {
-    law(
+  it("law: it is what comparing all pairs gives", async () => {
+    await fc.assert(
       fc.property(sets, (set) => {
         const distinct = [...new Set(set)];
         const naive = distinct.filter((a) => !distinct.some((b) => a !== b && isSubset(a, b)));

@@ -77,9 +77,3 @@ function subjectsUpTo(length: number, alphabet: readonly string[]): string[] {
   }
   return all;
 }
-
-/** Asserts a synchronous property; it throws with the shrunk counterexample and the seed. */
-export function law<T>(property: fc.IProperty<T>, parameters: fc.Parameters<T> = {}): void {
-  // The overload for synchronous properties returns nothing.
-  void fc.assert(property, parameters);
-}

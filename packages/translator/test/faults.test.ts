@@ -14,7 +14,7 @@ import {
   toSubject,
   truncate,
 } from "../src/index.ts";
-import { anyText, law } from "./arbitraries.ts";
+import { anyText } from "./arbitraries.ts";
 
 const octets = (text: string) => new TextEncoder().encode(text).length;
 const REMEDY = /(?:; |, )(?:use|choose|leave (?:them |it )?out|encode|bind|make|let|publish|declare)\b/;
@@ -158,9 +158,9 @@ describe("keys", () => {
 });
 
 describe("laws", () => {
-  it("fit: every refusal takes at most 200 octets, one printable line, and keeps its remedy whole", () => {
+  it("fit: every refusal takes at most 200 octets, one printable line, and keeps its remedy whole", async () => {
     let seen = 0;
-    law(
+    await fc.assert(
       fc.property(anyText, (text) => {
         const results = [
           checkName("queue", text),
@@ -199,9 +199,9 @@ describe("laws", () => {
     expect(octets(fault(checkKind("é".repeat(127))).text)).toBeGreaterThanOrEqual(FAULT_OCTETS - 1);
   });
 
-  it("truncate: the text itself where it fits, else a head of whole characters and … within the limit", () => {
+  it("truncate: the text itself where it fits, else a head of whole characters and … within the limit", async () => {
     const wellFormed = fc.string({ unit: "binary", maxLength: 40 });
-    law(
+    await fc.assert(
       fc.property(wellFormed, fc.integer({ min: 0, max: 60 }), (text, limit) => {
         const cut = truncate(text, limit);
         expect(octets(cut)).toBeLessThanOrEqual(limit);

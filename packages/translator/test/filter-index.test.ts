@@ -2,15 +2,15 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FilterIndex, matches } from "../src/index.ts";
-import { filters, law, subjects } from "./arbitraries.ts";
+import { filters, subjects } from "./arbitraries.ts";
 
 const steps = fc.array(fc.record({ adds: fc.boolean(), filter: filters, value: fc.integer({ min: 0, max: 3 }) }), {
   maxLength: 40,
 });
 
 describe("FilterIndex", () => {
-  it("law: after any additions and removals it finds what a linear scan finds", () => {
-    law(
+  it("law: after any additions and removals it finds what a linear scan finds", async () => {
+    await fc.assert(
       fc.property(steps, fc.shuffledSubarray([...subjects], { minLength: 30, maxLength: 30 }), (script, asked) => {
         const index = new FilterIndex<number>();
         const pairs = new Map<string, { filter: string; value: number }>();
@@ -36,11 +36,11 @@ describe("FilterIndex", () => {
     );
   });
 
-  it("law: removing all that was added, in any order, leaves a bare root", () => {
+  it("law: removing all that was added, in any order, leaves a bare root", async () => {
     const scripts = fc
       .uniqueArray(fc.tuple(filters, fc.integer({ min: 0, max: 3 })), { selector: (pair) => pair.join(" ") })
       .chain((pairs) => fc.tuple(fc.constant(pairs), fc.shuffledSubarray(pairs, { minLength: pairs.length })));
-    law(
+    await fc.assert(
       fc.property(scripts, ([pairs, order]) => {
         const index = new FilterIndex<number>();
         for (const [filter, value] of pairs) index.add(filter, value);
@@ -53,8 +53,8 @@ describe("FilterIndex", () => {
     );
   });
 
-  it("law: what stays costs the nodes it costs alone", () => {
-    law(
+  it("law: what stays costs the nodes it costs alone", async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(filters), fc.uniqueArray(filters), (stay, go) => {
         const alone = new FilterIndex<string>();
         const index = new FilterIndex<string>();

@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { keyMatches, matches } from "../src/index.ts";
-import { filters, law, subjects } from "./arbitraries.ts";
+import { filters, subjects } from "./arbitraries.ts";
 import { effort } from "./effort.ts";
 
 describe("keyMatches, topic", () => {
@@ -31,9 +31,9 @@ describe("keyMatches, topic", () => {
     expect(published.filter((key) => keyMatches("topic", bindingKey, key))).toEqual(taken);
   });
 
-  it("law: it is the regular expression in which * is one word and # any number of them", () => {
+  it("law: it is the regular expression in which * is one word and # any number of them", async () => {
     const words = (alphabet: readonly string[]) => fc.array(fc.constantFrom(...alphabet), { maxLength: 6 });
-    law(
+    await fc.assert(
       fc.property(words(["a", "b", "*", "#", "#"]), words(["a", "b", "c"]), (pattern, key) => {
         const part = (word: string) => (word === "#" ? "(?:\\w,)*" : word === "*" ? "\\w," : `${word},`);
         const expected = new RegExp(`^${pattern.map(part).join("")}$`).test(key.map((word) => `${word},`).join(""));
@@ -65,8 +65,8 @@ describe("keyMatches, direct and fanout", () => {
 });
 
 describe("matches", () => {
-  it("law: it is the regular expression in which * is one word and > one or more", () => {
-    law(
+  it("law: it is the regular expression in which * is one word and > one or more", async () => {
+    await fc.assert(
       fc.property(filters, (filter) => {
         const parts = filter.split(".").map((word) => (word === ">" ? ".+" : word === "*" ? "[^.]+" : word));
         const pattern = new RegExp(`^${parts.join("\\.")}$`);

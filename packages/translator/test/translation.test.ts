@@ -17,7 +17,7 @@ import {
   toSubject,
   toWord,
 } from "../src/index.ts";
-import { anyText, bindingKeys, exchanges, keys, kinds, law, literalKeys } from "./arbitraries.ts";
+import { anyText, bindingKeys, exchanges, keys, kinds, literalKeys } from "./arbitraries.ts";
 
 const RUNS = { numRuns: 5_000 };
 
@@ -127,8 +127,8 @@ const hasControl = (text: string) => /\p{Cc}/u.test(text);
 describe("laws of words", () => {
   const names = fc.oneof(exchanges, anyText.filter(wellFormed));
 
-  it("a name and its word are each other's, and no two names share one", () => {
-    law(
+  it("a name and its word are each other's, and no two names share one", async () => {
+    await fc.assert(
       fc.property(names, names, fc.constantFrom("queue", "exchange"), (one, other, what) => {
         const word = toWord(what, one);
         expect(toName(word)).toBe(one);
@@ -139,8 +139,8 @@ describe("laws of words", () => {
     );
   });
 
-  it("a name that the specification allows is its own word, and no other", () => {
-    law(
+  it("a name that the specification allows is its own word, and no other", async () => {
+    await fc.assert(
       fc.property(names, fc.constantFrom("queue", "exchange"), (name, what) => {
         if (checkName(what, name) === undefined) expect(toWord(what, name)).toBe(name);
         if (toWord(what, name) === name && name !== "" && name.length <= 128)
@@ -150,8 +150,8 @@ describe("laws of words", () => {
     );
   });
 
-  it("every name has a word up to 255 octets of it, without control characters", () => {
-    law(
+  it("every name has a word up to 255 octets of it, without control characters", async () => {
+    await fc.assert(
       fc.property(names, fc.constantFrom("queue", "exchange"), (name, what) => {
         const fits = name !== "" && !hasControl(name) && toWord(what, name).length <= 255;
         expect(checkWord(what, name) === undefined).toBe(fits);
@@ -162,10 +162,10 @@ describe("laws of words", () => {
 });
 
 describe("laws", () => {
-  it("theorem: some filter matches the subject exactly where AMQP's rule matches the key", () => {
+  it("theorem: some filter matches the subject exactly where AMQP's rule matches the key", async () => {
     let translated = 0;
     let matched = 0;
-    law(
+    await fc.assert(
       fc.property(kinds, exchanges, bindingKeys, keys, (kind, exchange, bindingKey, routingKey) => {
         const filters = toFilters(kind, exchange, bindingKey);
         const subject = toSubject(exchange, routingKey);
@@ -184,8 +184,8 @@ describe("laws", () => {
     expect(translated - matched).toBeGreaterThan(1_000);
   });
 
-  it("theorem, converse: what is refused would need a filter that NATS has not", () => {
-    law(
+  it("theorem, converse: what is refused would need a filter that NATS has not", async () => {
+    await fc.assert(
       fc.property(kinds, bindingKeys, (kind, bindingKey) => {
         const isRefused = kind === "topic" && bindingKey.split(".").slice(0, -1).includes("#");
         expect(isFault(toFilters(kind, "x", bindingKey))).toBe(isRefused);
@@ -194,8 +194,8 @@ describe("laws", () => {
     );
   });
 
-  it("total: every well-formed key has a subject, without control characters", () => {
-    law(
+  it("total: every well-formed key has a subject, without control characters", async () => {
+    await fc.assert(
       fc.property(fc.oneof(keys, anyText), (key) => {
         const subject = toSubject("x", key);
         expect(isFault(subject)).toBe(!wellFormed(key));
@@ -205,8 +205,8 @@ describe("laws", () => {
     );
   });
 
-  it("plain: a key that the specification allows is its own spelling", () => {
-    law(
+  it("plain: a key that the specification allows is its own spelling", async () => {
+    await fc.assert(
       fc.property(fc.oneof(keys, anyText), (key) => {
         if (key === "" || checkRoutingKey(key) !== undefined) return;
         expect(toSubject("x", key)).toBe(`amqp.x.${key}`);
@@ -216,8 +216,8 @@ describe("laws", () => {
     );
   });
 
-  it("separation: a filter of one exchange matches no subject of another", () => {
-    law(
+  it("separation: a filter of one exchange matches no subject of another", async () => {
+    await fc.assert(
       fc.property(kinds, exchanges, exchanges, bindingKeys, keys, (kind, bound, published, binding, key) => {
         const filters = toFilters(kind, bound, binding);
         const subject = toSubject(published, key);
@@ -228,9 +228,9 @@ describe("laws", () => {
     );
   });
 
-  it("injectivity: two pairs of exchange and key share a subject only where they are the same pair", () => {
+  it("injectivity: two pairs of exchange and key share a subject only where they are the same pair", async () => {
     const pairs = fc.tuple(fc.oneof(exchanges, anyText), fc.oneof(keys, anyText));
-    law(
+    await fc.assert(
       fc.property(pairs, pairs, (one, other) => {
         const subject = toSubject(...one);
         if (isFault(subject)) return;
@@ -240,8 +240,8 @@ describe("laws", () => {
     );
   });
 
-  it("inverse: fromSubject gives back what toSubject took", () => {
-    law(
+  it("inverse: fromSubject gives back what toSubject took", async () => {
+    await fc.assert(
       fc.property(fc.oneof(exchanges, anyText), fc.oneof(keys, anyText), (exchange, routingKey) => {
         const subject = toSubject(exchange, routingKey);
         if (isFault(subject) || new TextEncoder().encode(routingKey).length > 255) return;
@@ -255,8 +255,8 @@ describe("laws", () => {
   const nativeWord = fc.constantFrom("a", "=41", "#41", "#FF", "=FF", "a#", "#20", "=20", "_");
   const native = fc.array(nativeWord, { minLength: 1, maxLength: 3 }).map((words) => words.join("."));
 
-  it("other direction: a subject that is read as plain names is the same subject when it is published again", () => {
-    law(
+  it("other direction: a subject that is read as plain names is the same subject when it is published again", async () => {
+    await fc.assert(
       fc.property(fc.oneof(anyText, literalKeys, native), (rest) => {
         const read = fromSubject(`amqp.${rest}`);
         if (read === undefined || checkRoutingKey(read.routingKey) !== undefined) return;
@@ -267,8 +267,8 @@ describe("laws", () => {
     );
   });
 
-  it("encoding: a subject survives UTF-8, holds nothing that splits NATS's lines, and no empty word", () => {
-    law(
+  it("encoding: a subject survives UTF-8, holds nothing that splits NATS's lines, and no empty word", async () => {
+    await fc.assert(
       fc.property(fc.oneof(keys, anyText), (key) => {
         const subject = toSubject("x", key);
         if (isFault(subject)) return;
@@ -279,8 +279,8 @@ describe("laws", () => {
     );
   });
 
-  it("order: the filters of one binding are sorted, distinct and none a subset of another", () => {
-    law(
+  it("order: the filters of one binding are sorted, distinct and none a subset of another", async () => {
+    await fc.assert(
       fc.property(kinds, exchanges, bindingKeys, (kind, exchange, bindingKey) => {
         const filters = toFilters(kind, exchange, bindingKey);
         if (isFault(filters)) return;

@@ -1,5 +1,6 @@
 /** `@amqp/util`: general helpers that the other packages share. Any release may change these exports. */
 
+export { default as Fifo } from "denque";
 export {
   ASSERTION_FAILED,
   CLIENT_COUNTS,
@@ -17,7 +18,7 @@ export { isWithinDepth } from "./chain-depth.ts";
 export { Deadline } from "./deadline.ts";
 export { diskSpace } from "./disk-space.ts";
 export { codeOf } from "./error-code.ts";
-export { Fifo } from "./fifo.ts";
+
 export { isAddress, isLoopback } from "./hosts.ts";
 export { isLocal } from "./is-local.ts";
 export { KeyedMutex } from "./keyed-mutex.ts";

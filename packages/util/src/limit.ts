@@ -1,5 +1,5 @@
 /** Limits how many tasks run at once. */
-import { Fifo } from "./fifo.ts";
+import Fifo from "denque";
 
 /** Tasks of high priority can arrive for ever, so one of low priority starts after so many of them. */
 const MAX_OVERTAKES = 8;

@@ -2,7 +2,7 @@
  * Spreads work whose size a client chooses over several turns of the event loop, so that other clients are served and
  * leases are renewed in between. Small work runs at once. All users of an instance share its budget, and take turns.
  */
-import { Fifo } from "./fifo.ts";
+import Fifo from "denque";
 import { atMost } from "./wait.ts";
 
 /**

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Cache, cachedBytes, MAX_CACHE_BYTES } from "../src/cache.ts";
 
-it("all caches together stay within the budget, refuse no entry, and return only what was set", () => {
+it("all caches together stay within the budget, refuse no entry, and return only what was set", async () => {
   const step = fc.record({ cache: fc.nat(9), key: fc.nat(20), bytes: fc.nat(MAX_CACHE_BYTES / 8), clears: fc.nat(9) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 50, maxLength: 200 }), (steps) => {
       const before = cachedBytes();
       const caches = Array.from({ length: 10 }, () => new Cache<number>(5));

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyedMutex } from "../src/keyed-mutex.ts";
 
@@ -7,7 +7,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 test("law: tasks of one name never overlap and end in the order in which they were given, whatever each takes", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ name: fc.constantFrom("a", "b"), turns: fc.nat(3), fails: fc.boolean() })),
       async (tasks) => {
         const lanes = new KeyedMutex();

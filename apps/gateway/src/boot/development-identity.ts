@@ -29,10 +29,17 @@ export function announceIdentity(
     ([name, value]) => `${name}=${/^[\w:/.-]+$/.test(value) ? value : JSON.stringify(value)}`,
   );
   const namespace = `${address}:${tlsPort}`;
-  // With a credential, the SDK for .NET ignores the namespace's port.
-  const dotNet = `sb://${namespace}${tlsPort === 5671 ? "" : ", also as CustomEndpointAddress"}`;
+  // With a credential, the SDK for .NET ignores the namespace's port. Those for Go and Python take it for a part of the
+  // host's name, and Python's trusts only certifi.
+  const otherPort = (text: string): string => (tlsPort === 5671 ? "" : text);
+  const sdks = [
+    `in .NET sb://${namespace}${otherPort(", also as CustomEndpointAddress")}`,
+    `in Go ${address}${otherPort(`, with CustomEndpoint "${namespace}"`)}`,
+    `in Python ${address}${otherPort(`, with custom_endpoint_address "sb://${namespace}" and the package websocket-client`)}` +
+      (ca === undefined ? "" : `, with connection_verify "${ca}"`),
+  ];
   log.info(
     { namespace },
-    `DefaultAzureCredential reaches the namespace ${namespace} (in .NET ${dotNet}) with ${assignments.join(" ")}`,
+    `DefaultAzureCredential reaches the namespace ${namespace} (${sdks.join("; ")}) with ${assignments.join(" ")}`,
   );
 }

@@ -1,10 +1,7 @@
 /** Tunes V8's memory management. The flags apply to the whole process, so only the program and its workers set them. */
 import { performance } from "node:perf_hooks";
-import process from "node:process";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 
-/** The first Node.js whose V8 can count buffers with the heap. Older ones would print an error about the flag. */
-const MIN_NODE_FOR_BUFFER_ACCOUNTING = 24;
 /** How often the event loop's utilization is sampled. */
 const POLL_INTERVAL_MS = 500;
 /** Below this event loop utilization the process is idle. */
@@ -34,7 +31,7 @@ export function usedHeapBytes(): number {
 
 export function tuneHeap(): void {
   isTuned = true;
-  if (Number.parseInt(process.versions.node, 10) >= MIN_NODE_FOR_BUFFER_ACCOUNTING) reduceFullCollections();
+  reduceFullCollections();
   returnMemoryWhenIdle();
 }
 

@@ -15,7 +15,7 @@ export type { Logger } from "pino";
 /** Fields that a terminal omits: the message already contains them, or only programs read them. */
 const HIDDEN_ON_TERMINAL = [
   ...["host", "port", "tlsPort", "opsPort", "managementPort", "nats", "embedded", "workers", "pid"],
-  ...["dataDir", "syncInterval", "replica", "leader", "connection", "statistics", "queues", "topics", "ca"],
+  ...["dataDir", "syncInterval", "gateway", "leader", "connection", "statistics", "queues", "topics", "ca"],
 ];
 
 const MAX_UNREAD_BYTES = 1024 * 1024;

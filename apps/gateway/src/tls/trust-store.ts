@@ -1,8 +1,10 @@
 /** Reads the client certificates that are accepted whoever has signed them. */
+
 import { X509Certificate } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { NamedFile } from "@amqp/admin/util";
+import { decodeText } from "@amqp/core/ports";
 import type { TlsConfig } from "../config/listeners/tls-config.ts";
 import { listingOf } from "./trust-provider.ts";
 
@@ -43,7 +45,9 @@ async function readFolder(folder: NamedFile): Promise<Trusted> {
   const warnings = paths.length === 0 ? [`the folder ${folder.path} of ${folder.from} is empty or cannot be read`] : [];
   for (const path of paths) {
     try {
-      trustedFingerprints.push(new X509Certificate(await readFile(path)).fingerprint256);
+      const bytes = await readFile(path);
+      // A certificate in DER, which is no text, begins with the tag of a sequence.
+      trustedFingerprints.push(new X509Certificate(bytes[0] === 0x30 ? bytes : decodeText(bytes)).fingerprint256);
     } catch {
       warnings.push(`the file ${path} of ${folder.from} cannot be read or holds no certificate`);
     }

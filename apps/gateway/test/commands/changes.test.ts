@@ -56,7 +56,8 @@ it.for([
   ["queue move --to target --origin other", "abc", "", /no ready message/],
   ["queue move --exchange amq.direct --key bound", "", "abc", /moved 3/],
   ["queue move", "abc", "", /exit 1$/],
-  ["consume --count 2", "c", "", /\nb\n$/],
+  ["queue move --exchange amq.direct --key unbound -n 2", "abc", "", /^moved 0 of 2 m\D*no queue is bound\D*exit 1$/],
+  ["consume --count 2 --allow-loss", "c", "", /\nb\n$/],
 ] as const)("of the messages abc, %s leaves %j and moves %j", async ([line, left, moved, output]) => {
   const queue = await queueWith("abc");
   const printed = await run(line, queue);
@@ -76,6 +77,50 @@ it("queue discard and repair touch only the messages of --sequence", async () =>
 });
 
 it.for([
+  ["discard", "", "discarded 1 of 3 messages"],
+  ["move --to target", "b", "moved 1 of 3 messages"],
+] as const)("queue %s names the sequences that it has not found", async ([verb, moved, result]) => {
+  const queue = await queueWith("abc");
+  const [held, ready] = (await api.get(`queues/%2F/${queue}/peek`)).map(
+    ({ sequence }: { sequence: number }) => sequence,
+  );
+  await (await api.channel()).get(queue);
+  const output = await run(`queue ${verb} ${queue} --sequence ${held},${ready},999999`);
+  expect(output).toMatch(new RegExp(`^${result}\n.*no ready message has the sequences ${held}, 999999:.*\nexit 1$`));
+  expect([await api.drain(queue), await api.drain("target")]).toEqual(["c", moved]);
+});
+
+it("the commands for queues name a Service Bus queue as such, and its missing sequences", async () => {
+  const other = await Managed.boot({ AMQP_USER: "", AMQP_SERVICEBUS: "1" });
+  const run = (line: string) => runCommand([...line.split(" "), "--data-dir", other.gateway.dataDir]);
+  await other.put("servicebus/orders", { kind: "queue" });
+  expect
+    .soft(await run("queue delete orders"))
+    .toMatch(/orders is a Service Bus queue.*DELETE \/api\/servicebus\/orders/);
+  expect(await run("queue delete other")).toBe("there is no queue other in vhost /\n");
+  expect(await other.has("servicebus/orders")).toBe(true);
+  expect(await run("queue discard orders --servicebus --sequence 999")).toContain("has the sequence 999:");
+  await other.gateway.stop();
+});
+
+it("the deletion of a virtual host counts every message that ends with it", async () => {
+  await api.put("vhosts/doomed");
+  await api.fill("shared", "abc", "doomed");
+  await api.put("outlets/doomed/copies", { exchange: "amq.fanout" });
+  const channel = await api.channel("doomed");
+  await channel.assertQueue("own", { exclusive: true });
+  await channel.bindQueue("own", "amq.fanout", "");
+  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });
+  for (const exchange of ["amq.fanout", "amq.fanout", "later"]) {
+    const message = { routing_key: "", payload: "x", properties: { headers: { "x-delay": 3_600_000 } } };
+    await api.ask("POST", `exchanges/doomed/${exchange}/publish`, message);
+  }
+  for (const queue of ["shared", "own"]) expect(await channel.get(queue)).toBeTruthy();
+  // Three in the shared queue, two in the exclusive one, two in the outlet, and a delayed one.
+  expect((await api.ask("DELETE", "vhosts/doomed")).headers.get("deleted-messages")).toBe("8");
+});
+
+it.for([
   ["queue purge missing", "no queue"],
   ["queue discard target", "--sequence"],
   ["queue move target --text=", "give the text"],
@@ -88,6 +133,7 @@ it.for([
   ["queue move target --servicebus --vhost shop", "no virtual hosts"],
   ["queue repair target --sequence 1,2 --body a", "one message"],
   ["queue repair target --sequence 1", "nothing to change"],
+  ["queue repair target --sequence 999999 --body a", "no ready message has the sequence 999999"],
   ["publish amq.direct unbound --body a", "to no queue"],
   ["publish missing bound --body a", "no exchange"],
   ["user set new", "needs --password"],
@@ -159,7 +205,9 @@ it("policy delete --operator keeps the ordinary policy of that name", async () =
 });
 
 it("a shovel's password is exported only with --secrets, and its deletion keeps that of another virtual host", async () => {
-  const shovel = { "src-uri": "amqp://admin:secret@", "src-queue": "in", "dest-uri": "amqp://", "dest-queue": "out" };
+  const vague = { "src-uri": "amqp://admin:secret@", "src-queue": "in", "dest-uri": "amqp://", "dest-queue": "out" };
+  await expect(run("shovel set copy --vhost shop", JSON.stringify(vague))).rejects.toThrow("means the virtual host /");
+  const shovel = { ...vague, "src-uri": "amqp://admin:secret@/%2F", "dest-uri": "amqp:///%2F" };
   for (const vhost of ["/", "shop"]) await run(`shovel set copy --vhost ${vhost}`, JSON.stringify(shovel));
   expect(await run("definitions export")).not.toContain(":secret@");
   expect(await run("definitions export --secrets")).toContain(":secret@");

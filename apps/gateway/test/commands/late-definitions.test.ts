@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadAccountDefinitions } from "@amqp/admin";
-import { openBroker, type RunningBroker } from "@amqp/broker";
+import { type ManagedBroker, openManagedBroker } from "@amqp/broker/managed";
 import { fake, real } from "@amqp/harness/fake.ts";
 import { openNats } from "@amqp/harness/nats/client.ts";
 import { startNats } from "@amqp/harness/nats/server.ts";
@@ -18,12 +18,18 @@ import { ALL_RIGHTS, Managed } from "../managed.ts";
 const log = pino({ level: "silent" });
 let api: Managed;
 let close: () => Promise<void>;
-let broker: RunningBroker;
+let broker: ManagedBroker;
 beforeAll(async () => {
   const { url } = await startNats();
   api = await Managed.boot({ NATS_URL: url });
   const [one, other] = [await openNats(url), await openNats(url)];
-  broker = await openBroker({ publishing: one.nats, delivering: other.nats, log, visits: true, profile: "rabbitmq" });
+  broker = await openManagedBroker({
+    publishing: one.nats,
+    delivering: other.nats,
+    log,
+    visits: true,
+    profile: "rabbitmq",
+  });
   close = async () => {
     await broker.close();
     await Promise.all([one.close(), other.close()]);
@@ -104,6 +110,7 @@ it.for([
     const stop = new AbortController();
     onTestFinished(() => stop.abort());
     const mover = {
+      isSpent: async () => false,
       queues: [],
       has: (each: object) => each === others[0],
       follow: vi.fn(() => stop.abort()),

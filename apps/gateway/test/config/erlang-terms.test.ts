@@ -1,5 +1,5 @@
 /** The parser of Erlang terms. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { parseTerm, type Term, tupleOf } from "../../src/config/rabbitmq/erlang-terms.ts";
 
@@ -25,8 +25,8 @@ function print(term: Term, blank: string, quote: readonly string[]): string {
   return Array.isArray(term) ? `[${join(term, ",")}]` : `{${join(tupleOf(term) ?? [], ",")}}`;
 }
 
-it("reads a printed term back, and refuses it when it is cut off", () => {
-  fc.assert(
+it("reads a printed term back, and refuses it when it is cut off", async () => {
+  await fc.assert(
     fc.property(terms, blanks, quotes, fc.nat(), (term, blank, quote, cut) => {
       const text = print([term], blank, quote);
       expect(parseTerm(`${text}.${blank}`)).toEqual([term]);

@@ -13,7 +13,7 @@ export interface Job {
 
 /** The metadata keys in which a stream records its deployment. */
 export const OWNER_STREAM = "amqp-stream";
-export const OWNER_BUCKET = "amqp-bucket";
+export { OWNER_BUCKET } from "@amqp/jetstream/internal";
 export const POLL_INTERVAL_MS = 250;
 
 /** Reports the progress of a transfer, and ends it when the job is aborted. */

@@ -2,10 +2,17 @@
 import type { Management } from "@amqp/protocols";
 import type { BindingDefinition } from "./format.ts";
 
-/** All bindings except those of the default exchange, or only those of one queue. */
-export function listedBindings(management: Management, queue?: string): readonly Omit<BindingDefinition, "vhost">[] {
+/**
+ * All bindings except those of the default exchange, or only those of one queue. With `exchange`, the bindings of other
+ * exchanges may be missing.
+ */
+export function listedBindings(
+  management: Management,
+  queue?: string,
+  exchange?: string,
+): readonly Omit<BindingDefinition, "vhost">[] {
   const toQueues = management
-    .bindings(queue)
+    .bindings(queue, exchange)
     .map((each) => ({ ...each, source: each.exchange, destination: each.queue }));
   return [...toQueues, ...(queue === undefined ? management.exchangeBindings() : [])].map((binding) => ({
     source: binding.source,

@@ -2,6 +2,7 @@
  * The definitions file of RabbitMQ (`rabbitmqctl export_definitions`, `GET /api/definitions`): its parts that concern
  * exchanges, queues and bindings. A file of one virtual host names none. Format errors are reported together.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { type JsonFile, parseJsonFile } from "@amqp/core/ports";
 import type { JsonObject } from "@amqp/protocols";
@@ -11,6 +12,7 @@ import { describeIssue, text } from "../input/fields.ts";
 import { isObject } from "../input/named-file.ts";
 import { nearest } from "../input/nearest.ts";
 import { Binding, Exchange, Policy, Queue } from "../input/objects.ts";
+import { Entity, type FileEntity } from "./entities.ts";
 
 type Definition<Schema extends v.GenericSchema, Names extends string = "name"> = Readonly<
   v.InferOutput<Schema> & Record<"vhost" | Names, string>
@@ -42,6 +44,7 @@ export interface Definitions {
   readonly users: readonly (JsonObject & { readonly name: string })[];
   readonly permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
   readonly topic_permissions: readonly (JsonObject & { readonly user: string; readonly vhost: string })[];
+  readonly servicebus_entities: readonly FileEntity[];
   /** The counts of items that have no effect here. */
   readonly others: ReadonlyMap<string, number>;
 }
@@ -98,7 +101,10 @@ function* check(json: JsonFile, vhost: string): Generator<void, Definitions> {
   checkSectionNames(json);
   const file = json.value;
   const ignored = json.duplicates.map((duplicate) => `a repeated key (${duplicate})`);
-  if (!isObject(file) || ![...SECTIONS, "topic_permissions", "global_parameters"].some((part) => part in file)) {
+  if (
+    !isObject(file) ||
+    ![...SECTIONS, "topic_permissions", "global_parameters", "servicebus_entities"].some((part) => part in file)
+  ) {
     throw new BadDefinitions(["this is not a definitions file: it has no exchanges, queues or bindings"]);
   }
   const problems: string[] = [];
@@ -150,6 +156,7 @@ function* check(json: JsonFile, vhost: string): Generator<void, Definitions> {
     global_parameters: yield* items("global_parameters", v.object({ name: text, value })),
     policies: yield* items("policies", policy),
     operatorPolicies: yield* items("operator policies", policy, operatorPolicies),
+    servicebus_entities: yield* items("servicebus_entities", Entity),
     // A file of one virtual host has its properties at the top.
     vhosts: yield* items("vhosts", v.looseObject({ name: text }), file.vhosts ?? [{ ...file, name: vhost }]),
   };

@@ -6,10 +6,13 @@
 import { isPlacementKey } from "@amqp/core";
 import { isRefusal } from "@amqp/core/ports";
 import type { JsonObject, Management, Preview, Users } from "@amqp/protocols";
+import type { EntityDefinitions } from "@amqp/servicebus";
 import { forEachConcurrently, OBJECT_COST, Slices } from "@amqp/util";
+import { type Overflow, watchOverflow } from "../actions/overflow.ts";
 import { initialMetadata } from "../vhosts/initial-metadata.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
+import { planEntities } from "./entities.ts";
 import type { Definitions, QueueDefinition } from "./format.ts";
 import { isOutlet, planOutlets } from "./outlets.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
@@ -27,6 +30,14 @@ export interface Plan {
   readonly users: readonly Step[];
   /** A shovel starts at once, and would declare its queues without their arguments. */
   readonly parameters: readonly Step[];
+  /** Service Bus entities, in two phases: the second has those that need another entity. */
+  readonly entities: readonly (readonly Step[])[];
+  /** The virtual hosts that get policies, with the definitions of those. */
+  readonly policies: readonly {
+    readonly management: Management;
+    readonly added: readonly JsonObject[];
+    readonly where: string;
+  }[];
   /** Why the import cannot run, one line each; empty if it can. */
   readonly problems: readonly string[];
   /** Notes on items that behave differently here or are left out. */
@@ -40,6 +51,7 @@ const MAX_CONCURRENT_DECLARATIONS = 64;
  * @param manage opens a virtual host; undefined: there can be none of that name
  * @param createsVhosts under the RabbitMQ profile, the gateways will serve the file's virtual hosts
  * @param hasShovels the gateways' mode of authentication allows shovels
+ * @param serviceBus undefined if the broker has no Service Bus
  */
 export async function planImport(
   definitions: Definitions,
@@ -48,6 +60,7 @@ export async function planImport(
   store?: Users,
   limits: NamespaceLimits = {},
   hasShovels = true,
+  serviceBus?: EntityDefinitions,
 ): Promise<Plan> {
   const problems: string[] = [];
   const steps: Record<"settings" | "exchanges" | "queues" | "bindings", Step[]> = {
@@ -57,6 +70,7 @@ export async function planImport(
     bindings: [],
   };
   const outlets: Step[] = [];
+  const changed: Plan["policies"][number][] = [];
   const { exchanges, queues, bindings } = definitions;
   const names = [...exchanges, ...queues].map(({ name }) => name);
   const root = await manage("/");
@@ -90,6 +104,8 @@ export async function planImport(
         ? own
         : { ...initialMetadata(vhost, settings?.metadata, root.settings?.metadata), ...own };
     if (settings !== undefined) append(steps.settings, planSettings(definitions, vhost, management, settings, merge));
+    const added = here([...definitions.policies, ...definitions.operatorPolicies]).map(({ definition }) => definition);
+    if (settings !== undefined && added.length > 0) changed.push({ management, added, where });
     const metadata = typeof merge === "string" || !isLive ? {} : merge;
     const typed = here(queues).map((queue) => (isLive ? withDefaultType(queue, metadata.defaultQueueType) : queue));
     const topology = { exchanges: here(exchanges), queues: typed, bindings: here(bindings) };
@@ -108,14 +124,17 @@ export async function planImport(
   const others = { ...definitions, parameters: definitions.parameters.filter((each) => !isOutlet(each)) };
   const { steps: ofRoot, notes: leftOut } = planParameters(others, root, hasShovels);
   const parameters = [...outlets, ...ofRoot];
-  append(problems, [...Object.values(steps).flat(), ...users, ...parameters].flatMap(problemsOf));
+  const { phases: entities, notes: ofEntities } = await planEntities(definitions.servicebus_entities, serviceBus);
+  append(problems, [...Object.values(steps).flat(), ...users, ...parameters, ...entities.flat()].flatMap(problemsOf));
   if (!isLive) append(problems, vhostProblemsWithoutProfile(definitions));
   return {
     ...steps,
     users,
     parameters,
+    entities,
+    policies: changed,
     problems,
-    notes: [...notes, ...leftOut, ...notesOn(definitions, vhosts, isLive)],
+    notes: [...notes, ...leftOut, ...ofEntities, ...notesOn(definitions, vhosts, isLive)],
   };
 }
 
@@ -151,7 +170,15 @@ function vhostProblemsWithoutProfile(definitions: Definitions): readonly string[
 
 /** Returns the plan's phases in the order in which they run. */
 export function phasesOf(plan: Plan): readonly (readonly Step[])[] {
-  return [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users, plan.parameters];
+  return [plan.settings, plan.exchanges, plan.queues, plan.bindings, plan.users, plan.parameters, ...plan.entities];
+}
+
+/** Counts the items that the plan creates, replaces, and leaves as they are. */
+export function countChanges(plan: Plan): Readonly<Record<"created" | "replaced" | "present", number>> {
+  const steps = phasesOf(plan).flat();
+  const changes = steps.filter(({ state }) => state === "new");
+  const replaced = changes.filter(({ replaces }) => replaces).length;
+  return { created: changes.length - replaced, replaced, present: steps.length - changes.length };
 }
 
 /** `isLive`: under the RabbitMQ profile, which also stores policies and virtual hosts. */
@@ -169,11 +196,22 @@ function withDefaultType(queue: QueueDefinition, defaultType: string | undefined
   return type ? { ...queue, arguments: { "x-queue-type": type, ...queue.arguments } } : queue;
 }
 
-/** Declares the new items. Resolves to the refusals, which occur only if the broker has changed since the plan. */
+/**
+ * Declares the new items. Resolves to the refusals, which occur only if the broker has changed since the plan.
+ * `overflowed` is told of each queue whose messages exceed the length limit of a new policy.
+ */
 export async function runImport(
   plan: Plan,
   done: (steps: number, made: Step | undefined) => void,
+  overflowed?: (overflow: Overflow) => void,
 ): Promise<readonly string[]> {
+  const isWatched = overflowed !== undefined && plan.settings.some(({ state }) => state === "new");
+  const watches = await Promise.all(
+    (isWatched ? plan.policies : []).map(async ({ management, added, where }) => ({
+      where,
+      read: await watchOverflow(management, added),
+    })),
+  );
   const refused: string[] = [];
   let finished = 0;
   for (const steps of phasesOf(plan)) {
@@ -187,6 +225,8 @@ export async function runImport(
     // Later steps depend on these.
     if (refused.length > 0) break;
   }
+  for (const { where, read } of watches)
+    for (const overflow of await read()) overflowed?.({ ...overflow, queue: `${overflow.queue}${where}` });
   return refused;
 }
 

@@ -11,13 +11,13 @@ export function isOutlet({ component }: ParameterDefinition): boolean {
 }
 
 export function exportOutlets(vhost: string, { inspector }: Management): readonly ParameterDefinition[] {
-  const outlets = inspector.nats?.outlets() ?? [];
+  const outlets = inspector.nats.outlets();
   return outlets.map((each) => ({ vhost, component: OUTLET_COMPONENT, name: each.name, value: toOutletValue(each) }));
 }
 
 /** An outlet that has lost its consumer counts as present: an import at each start must not hide the gap. */
 export function planOutlets(parameters: readonly ParameterDefinition[], management: Management): readonly Step[] {
-  const known = [...(management.inspector.nats?.outlets() ?? [])];
+  const known = [...management.inspector.nats.outlets()];
   return parameters.filter(isOutlet).map(({ vhost, name, value }): Step => {
     const label = `outlet ${name} in vhost ${vhost}`;
     try {

@@ -68,8 +68,11 @@ function planShovel(
 }
 
 function toParameterStep(root: Management, name: string, set: Parameter): Step {
-  const isPresent = root.settings?.parameters?.some((each) => isDeepStrictEqual(each, set)) === true;
-  return toStep(root, name, { part: "parameters", set }, { isPresent });
+  const stored = root.settings?.parameters?.find(
+    (each) => each.component === set.component && each.vhost === set.vhost && each.name === set.name,
+  );
+  const step = toStep(root, name, { part: "parameters", set }, { isPresent: isDeepStrictEqual(stored, set) });
+  return { ...step, replaces: stored !== undefined };
 }
 
 /** Any set of upstreams counts as containing this one. */

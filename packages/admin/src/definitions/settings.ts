@@ -54,6 +54,7 @@ export function planSettings(
       return {
         ...toStep(management, name, { part, put, acceptsFederationKeys: true }, { isPresent }),
         details: `, ${JSON.stringify(put.definition)}`,
+        replaces: settings[part].some((policy) => policy.name === put.name),
       };
     }),
   );
@@ -61,7 +62,9 @@ export function planSettings(
   if (typeof merge === "string") return [...steps, refusedStep(name, merge)];
   const shown = (metadata: Metadata): unknown => [fromMetadata(metadata), fromVhostLimits(metadata)];
   const isPresent = isDeepStrictEqual(shown({ ...settings.metadata, ...merge }), shown(settings.metadata));
-  return isPresent ? steps : [...steps, toStep(management, name, { part: "metadata", merge }, { isPresent: false })];
+  if (isPresent) return steps;
+  const replaces = !isDeepStrictEqual(shown(settings.metadata), shown({}));
+  return [...steps, { ...toStep(management, name, { part: "metadata", merge }, { isPresent }), replaces }];
 }
 
 export function toStep(

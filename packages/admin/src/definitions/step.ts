@@ -8,6 +8,8 @@ export interface Step {
   readonly details: string;
   /** `new`: the import would create the item. `present`: it already exists as declared. */
   readonly state: "new" | "present" | { readonly refused: string };
+  /** The `new` item takes the place of a different one with its name. */
+  readonly replaces?: boolean;
   /** The type of the durable queue that it declares, which may count towards `AMQP_MAX_REPLICATED_QUEUES`. */
   readonly durableType?: string | undefined;
   /** Whether the step is refused because the file uses federation. */

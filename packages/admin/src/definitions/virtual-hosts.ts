@@ -1,10 +1,10 @@
 /** Opens the virtual hosts that an import needs. */
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import type { Management } from "@amqp/protocols";
 
 /** Closes every virtual host that `use` opened with `manage`, once `use` has settled. */
 export async function withVirtualHosts<T>(
-  broker: RunningBroker,
+  broker: ManagedBroker,
   use: (manage: (vhost: string) => Promise<Management | undefined>) => Promise<T>,
 ): Promise<T> {
   const opened: Management[] = [];

@@ -2,7 +2,7 @@
  * Ranks the queues, entities and NATS consumers by their stored bytes. Each gateway measures the virtual hosts that it
  * leads, on request.
  */
-import type { RunningBroker, StreamStorage } from "@amqp/broker";
+import type { ManagedBroker, StreamStorage } from "@amqp/broker/managed";
 import type { StorageUse } from "@amqp/core/ports";
 import { SharedTopic } from "@amqp/core/ports";
 import { atMost, forEachConcurrently } from "@amqp/util";
@@ -23,7 +23,7 @@ export interface Keeper extends Omit<StorageUse, "kind"> {
   readonly stream: string;
 }
 
-type Broker = Pick<RunningBroker, "inspectors" | "serviceBus" | "virtualHosts" | "manage">;
+type Broker = Pick<ManagedBroker, "inspectors" | "serviceBus" | "virtualHosts" | "manage">;
 
 const UNSHARED = { sharers: 0, sharedWith: [] } as const;
 

@@ -1,4 +1,4 @@
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import { within } from "@amqp/util";
 import { unready } from "./deployment.ts";
 import { type Trouble, trouble } from "./troubles.ts";
@@ -19,7 +19,7 @@ const LOST_QUORUM_MS = 5_000;
 const MAX_GAP_MS = 5_000;
 
 export interface Outage {
-  /** Why clients cannot be served, as `RunningBroker.problems` says. */
+  /** Why clients cannot be served, as `ManagedBroker.problems` says. */
   readonly problems: readonly string[];
   readonly troubles: readonly Trouble[];
   /** Too few servers run for JetStream to work. */
@@ -44,7 +44,7 @@ export interface Reachability {
 /** Finds out which NATS servers run. Never rejects, and answers within the timeout. */
 export type ServerProbe = (timeoutMs: number) => Promise<Reachability>;
 
-type Broker = Pick<RunningBroker, "problems" | "storage">;
+type Broker = Pick<ManagedBroker, "problems" | "storage">;
 
 export class OutageWatch {
   readonly #broker: Broker;

@@ -2,7 +2,8 @@
  * The optional HTTP services on the AMQP ports: WebSockets, and Azure Service Bus administration and REST messaging.
  */
 import { readFile } from "node:fs/promises";
-import { DEFAULT_LIMITS, type Limits, type RunningBroker } from "@amqp/broker";
+import { DEFAULT_LIMITS, type Limits } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import type { SharedProtocol } from "@amqp/protocols";
 import { type HttpHandlers, HttpProtocol } from "./connection.ts";
 import { CA_PATH } from "./options.ts";
@@ -23,7 +24,7 @@ export interface EndpointOptions {
 
 /** The protocols that share the ports with AMQP. */
 export function otherProtocols(
-  broker: RunningBroker,
+  broker: ManagedBroker,
   { origins, limits, caFile, identity }: EndpointOptions,
 ): readonly SharedProtocol[] {
   const { messageSize = DEFAULT_LIMITS.messageSize, frameMax = DEFAULT_LIMITS.frameMax } = limits;

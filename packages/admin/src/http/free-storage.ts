@@ -1,6 +1,6 @@
 /** The room for messages, which monitors know as RabbitMQ's free disk space. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import { roomOf } from "@amqp/jetstream/internal";
 
 export interface FreeStorage {
@@ -10,7 +10,7 @@ export interface FreeStorage {
   readonly reserveBytes: number;
 }
 
-type Broker = Pick<RunningBroker, "storage" | "streams">;
+type Broker = Pick<ManagedBroker, "storage" | "streams">;
 
 /** A reading lists every stream. */
 const MAX_AGE_MS = 10_000;

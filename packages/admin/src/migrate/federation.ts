@@ -1,12 +1,12 @@
 /** Finds the queues that RabbitMQ fills by federation from this broker. To move their messages would repeat them. */
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import type { Definitions, ParameterDefinition, PolicyDefinition } from "../definitions/format.ts";
 import { withVirtualHosts } from "../definitions/virtual-hosts.ts";
 import type { LiveQueue } from "./rabbitmq.ts";
 import { labelOf } from "./report.ts";
 
 /** The upstreams whose links are connected here. An address would not tell, behind proxies and load balancers. */
-export function connectedUpstreams(broker: RunningBroker): Promise<readonly string[]> {
+export function connectedUpstreams(broker: ManagedBroker): Promise<readonly string[]> {
   return withVirtualHosts(broker, async (manage) => {
     const names: string[] = [];
     for (const vhost of await broker.virtualHosts())

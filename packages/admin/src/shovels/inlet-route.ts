@@ -1,6 +1,5 @@
 /** The ends of an inlet's pump. NATS has confirmed its messages without any of the gateway's checks. */
 
-import { hash } from "node:crypto";
 import { decodeProperties, encodeProperties, type Properties } from "@amqp/codec";
 import type { Delivery } from "@amqp/core/ports";
 import { contentOf, type RelayedMessage } from "@amqp/protocols";
@@ -10,6 +9,7 @@ import type { LocalEndpoint } from "./endpoint.ts";
 import { joinProperties, readEventProperties } from "./events/properties.ts";
 import { adoptInlet, type Inlet, queueArgumentsIn } from "./inlets.ts";
 import { type PumpRoute, receiveDeliveries, unlessInvalid } from "./pump-route.ts";
+import { stableId } from "./stable-id.ts";
 
 interface InletOptions {
   readonly log: Logger;
@@ -27,7 +27,11 @@ export function inletRoute(
   const configured = readEventProperties(inlet.properties, "dest-publish-properties");
   const convert = (source: LocalEndpoint, delivery: Delivery): RelayedMessage => {
     const message = { exchange: inlet.exchange, routingKey: delivery.routingKey, ...contentOf(delivery) };
-    const completed = withProperties(message, () => stableId(delivery, inlet), configured);
+    const completed = withProperties(
+      message,
+      () => stableId(vhost, name, delivery.sequence, delivery.time),
+      configured,
+    );
     // The added properties must not cost a message that fits only without them.
     return source.checkMessage(completed)?.name === "message-too-large" ? message : completed;
   };
@@ -65,10 +69,4 @@ function withProperties(message: RelayedMessage, newId: () => string, configured
     // A text that is not UTF-8 can be too long to encode again.
     return message;
   }
-}
-
-/** A UUID of version 8 that stays the same when the message is repeated. The time tells a restored stream's apart. */
-function stableId({ sequence, time }: Delivery, { vhost, name }: Inlet): string {
-  const digits = hash("sha256", JSON.stringify([vhost, name, sequence, time]));
-  return digits.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
 }

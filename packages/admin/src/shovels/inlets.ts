@@ -79,7 +79,7 @@ async function guardAndBind(management: Management, { name, exchange }: Inlet): 
   check(await management.bind({ queue: name, exchange: name, key: "" }));
 }
 
-/** Guards and binds an inlet that was imported, or that an earlier release has made or damaged. @throws InletError */
+/** Guards and binds an inlet that was imported, or that is stored without a guard or a binding. @throws InletError */
 export async function adoptInlet(management: Management, inlet: Inlet): Promise<void> {
   await management.sync();
   const hasExchange = management.exchanges().some(({ name, kind }) => name === inlet.name && kind === "fanout");

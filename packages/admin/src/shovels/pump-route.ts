@@ -4,7 +4,10 @@ import type { DeliveryReceiver, OutgoingMessage, RelayedMessage, RelayReceiver, 
 import type { Endpoint, LocalEndpoint } from "./endpoint.ts";
 import type { Fault } from "./failures.ts";
 
-export type PumpSource = Pick<Endpoint, "isAtRisk" | "stopTaking" | "requeueCopy" | "close">;
+export interface PumpSource extends Pick<Endpoint, "isAtRisk" | "stopTaking" | "requeueCopy" | "close"> {
+  /** The messages that wait at a source that the broker's own lists do not show. */
+  readonly backlog?: number;
+}
 
 export interface PumpDestination<Outgoing> extends Pick<Endpoint, "close"> {
   /** As in {@link Endpoint}. */

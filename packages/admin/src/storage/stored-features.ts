@@ -15,12 +15,14 @@ export interface StoredFeatures {
   readonly serviceBus?: "open" | "protected" | "off" | undefined;
   /** AMQP_SERVICEBUS_EXCHANGES. A gateway with another value would unbind the topics. */
   readonly exchanges?: readonly string[] | "*" | undefined;
-  /** AMQP_NATS_HEADERS of the gateway that started last. Only commands adopt it. */
+  /** AMQP_NATS_HEADERS of the last gateway that had the setting. */
   readonly natsHeaders?: readonly string[] | undefined;
+  /** The gateway that started last requires the logins of stored users, of which there may be none yet. */
+  readonly hasUsers?: true | undefined;
 }
 
 const METADATA_KEY = "amqp-features";
-/** Up to 1.0.0-rc.1, this empty file marked a data folder with the RabbitMQ profile. */
+/** In formats 1 to 6, this empty file marks a data folder with the RabbitMQ profile. */
 export const PROFILE_FILE = "rabbitmq.profile";
 
 export function featuresIn(metadata: Metadata | undefined): StoredFeatures {

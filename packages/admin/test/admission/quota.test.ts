@@ -36,8 +36,8 @@ it.for([
       {
         leads: true,
         replicatedQueues: { count, limit: 3 },
-        usesCheckpoints: undefined,
-        quorumUsesCheckpoints: undefined,
+        usesCheckpoints: false,
+        quorumUsesCheckpoints: false,
         ...leader,
       },
     ];

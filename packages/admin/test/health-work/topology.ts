@@ -1,6 +1,6 @@
 // A broker with a drawn topology, in which every kind of binding and of trouble occurs in proportion to the number of
 // queues.
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 
 const SHARED = { dlx: "topic", hub: "topic", direct: "direct", fanout: "fanout", headers: "headers" } as const;
 
@@ -15,7 +15,7 @@ const KEYS: readonly ((number: number) => string)[] = [
 ];
 
 /** In a later `round`, a tenth of the bindings are gone, and all counters have risen. */
-export function drawBroker(count: number, seed: number, round: number): RunningBroker {
+export function drawBroker(count: number, seed: number, round: number): ManagedBroker {
   let state = seed;
   const pick = <T>(values: readonly T[]): T => {
     state = (state * 48_271) % 2_147_483_647;
@@ -71,6 +71,8 @@ export function drawBroker(count: number, seed: number, round: number): RunningB
   const gather = (items: readonly object[]) => async () => ({ items, missing: [] });
   const inspector = {
     leads: true,
+    limits: {},
+    nats: { readers: async () => ({ outlets: [], consumers: [] }) },
     share: () => undefined,
     shared: gather([]),
     sizes: async () => new Map(),
@@ -117,5 +119,5 @@ export function drawBroker(count: number, seed: number, round: number): RunningB
     manage: async () => undefined,
   };
   // Cast: `fake` needs the test runner, and its proxies would be counted as work.
-  return broker as unknown as RunningBroker;
+  return broker as unknown as ManagedBroker;
 }

@@ -22,6 +22,7 @@ it("an import skips what exists, and ends with the phase of a refusal", async ()
     bindings: [{ state: "new" as const, run }],
     users: [],
     parameters: [],
+    entities: [],
   };
   expect(await runImport(fake(plan), () => undefined)).toEqual(["queue q: full"]);
   expect(run).not.toHaveBeenCalled();

@@ -1,6 +1,6 @@
 // A broker in memory on a simulated clock, which reports what a gateway's inspector would. It counts with the gateway's
 // own classes.
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import { Clients, QueueTraffic } from "@amqp/core";
 import { LOOP_RETURNS, type Mute, type RefusalName, refuse } from "@amqp/core/ports";
 import { fake, real } from "@amqp/harness/fake.ts";
@@ -129,7 +129,7 @@ export class Model {
     for (let index = 0; index < count; index++) {
       const id = (this.#ids.get(key) ?? 0) + 1;
       this.#ids.set(key, id);
-      this.#client.countPublish(route);
+      this.#client.countPublish(route, 1);
       if (!this.#route(exchange, { id, key, attempt: 0, deaths: 0 })) this.#client.countUnroutable(route, {});
     }
   }
@@ -295,8 +295,8 @@ export class Model {
     });
   }
 
-  /** The parts of a `RunningBroker` that the health check reads, as of now. */
-  toBroker(): RunningBroker {
+  /** The parts of a `ManagedBroker` that the health check reads, as of now. */
+  toBroker(): ManagedBroker {
     const all = [...this.#queues.values()];
     const entities = all.filter(({ options }) => options.type === "entity");
     const queues = all.filter((each) => !entities.includes(each));
@@ -349,9 +349,10 @@ export class Model {
       held: gather(queues.flatMap((queue) => this.#holdersOf(queue))),
       discardCounts: gather([...this.#losses.values()]),
       publishes: gather(
-        [...this.#clients.publishes].map(([exchange, { published, dropped }]) => ({
+        [...this.#clients.publishes].map(([exchange, { published, queued, dropped, returned }]) => ({
           exchange,
-          returned: undefined,
+          queued: queued.read(),
+          returned: returned.read(),
           ...published.read(),
           dropped: dropped.read(),
         })),
@@ -359,7 +360,7 @@ export class Model {
       takePublishedKeys: gather(this.#clients.keySample),
       shared: gather(entities.map((queue) => ({ ...toUse(queue), holders: this.#holdersOf(queue) }))),
       share: () => undefined,
-      limits: undefined,
+      limits: { maxConnections: undefined, maxQueues: undefined },
       sizes: async () => new Map(),
     };
     return fake({

@@ -17,8 +17,7 @@ export class NatsModel {
     if (this.isRead) [this.#delivered, this.#ready] = [this.#delivered + this.#ready, 0];
   }
 
-  toInspector(): Pick<NatsInspector, "readers" | "bypasses" | "bypassed" | "keepers"> | undefined {
-    if (this.consumer === undefined) return undefined;
+  toInspector(): Pick<NatsInspector, "readers" | "bypasses" | "bypassed" | "keepers"> {
     const report: NatsConsumerReport = {
       ...{ name: "audit", filters: [], createdAt: 0, outlet: this.consumer === "plain" ? undefined : "audit" },
       ...{ ready: this.#ready, unacked: 0, delivered: this.#delivered, isRead: this.isRead },
@@ -28,7 +27,8 @@ export class NatsModel {
     const outlets: OutletReport[] =
       this.consumer === "plain" ? [] : [{ ...OUTLET, ...settings, state: isLost ? "missing" : report }];
     return {
-      readers: async () => ({ outlets, consumers: isLost ? [] : [report] }),
+      readers: async () =>
+        this.consumer === undefined ? { outlets: [], consumers: [] } : { outlets, consumers: isLost ? [] : [report] },
       bypasses: async () => [{ gateway: "gateway", exchange: "events", count: this.#copied, keys: [""] }],
       bypassed: (consumers) => consumers,
       keepers: (consumers) => consumers,

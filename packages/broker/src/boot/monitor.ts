@@ -35,17 +35,24 @@ export interface BrokerStatistics extends ConnectionStatistics {
   /** The name that an administrator has given the cluster. */
   readonly clusterName?: string | undefined;
   /** Repeated failures of background tasks in this process, by task. */
-  readonly backgroundFailures?: Readonly<Record<string, number>>;
+  readonly backgroundFailures: Readonly<Record<string, number>>;
   /** The stalled queues, late messages and unavailable streams that this process has found. */
-  readonly alarms?: readonly Alarm[];
+  readonly alarms: readonly Alarm[];
   /** The streams whose publishers this process refuses. `account` is `/` or a NATS account; `limit` names the limit. */
-  readonly fullStreams?: readonly (Pick<StreamStorage, "account" | "name" | "queue"> & { readonly limit: string })[];
-  /** The size limits in bytes of the Service Bus streams, by name. NATS does not record them. */
+  readonly fullStreams: readonly {
+    readonly account: string;
+    readonly name: string;
+    readonly queue?: { readonly vhost: string | undefined; readonly name: string } | undefined;
+    readonly limit: string;
+  }[];
+  /** The size limits in bytes of the Service Bus streams, by name. */
   readonly serviceBusMaxBytes?: Readonly<Record<string, number | undefined>>;
+  /** The bytes that those streams keep free for settlements, by name. */
+  readonly serviceBusPrepaidBytes?: Readonly<Record<string, number>>;
   /** The queues that this process has declared, created and deleted as a topology leader. */
-  readonly queueChurn?: Readonly<Record<"declared" | "created" | "deleted", number>>;
+  readonly queueChurn: Readonly<Record<"declared" | "created" | "deleted", number>>;
   /** The messages that ended without a consumer in this process. */
-  readonly discards?: readonly DiscardTotal[];
+  readonly discards: readonly DiscardTotal[];
   readonly latencies: {
     /** Upper bounds of the buckets of all three histograms, in seconds. */
     readonly bounds: readonly number[];
@@ -172,6 +179,7 @@ export class Monitor {
   statistics(): BrokerStatistics {
     const { publish, pull, api } = this.#monitored.latencies;
     const latencies = { bounds: LATENCY_BOUNDS, publish: publish.counts, pull: pull.counts, api: api.counts };
+    const stores = (this.#serviceBus?.streams ?? []).map(({ store }) => store);
     return {
       ...this.#server.statistics(),
       traffic: this.#server.traffic(),
@@ -185,8 +193,9 @@ export class Monitor {
         queue: queueOfSubject(String(settings.subjects)),
         limit,
       })),
-      serviceBusMaxBytes: Object.fromEntries(
-        (this.#serviceBus?.streams ?? []).map(({ store }) => [store.stream, store.maxBytes]),
+      serviceBusMaxBytes: Object.fromEntries(stores.map(({ stream, maxBytes }) => [stream, maxBytes])),
+      serviceBusPrepaidBytes: Object.fromEntries(
+        stores.map(({ stream, admission }) => [stream, admission.prepaidBytes]),
       ),
       discards: discardTotals(),
       queueChurn: { ...queueChurn },
@@ -208,12 +217,12 @@ export class Monitor {
     return [...new Set([...closed, ...lapsed, ...(await this.#checked.problems)])];
   }
 
-  /** See `RunningBroker.isAway`. */
+  /** See `ManagedBroker.isAway`. */
   get isAway(): boolean {
     return this.#monitored.streams.some(({ isTenant, virtualHost }) => !isTenant && virtualHost.isAway);
   }
 
-  /** See `RunningBroker.streams`. */
+  /** See `ManagedBroker.streams`. */
   async streams(): Promise<readonly StreamStatus[]> {
     const streams = this.#monitored.streams.map(({ vhost, stream, isTenant, virtualHost }) =>
       readPart(isTenant, async () => {
@@ -245,7 +254,7 @@ export class Monitor {
     return new Map(await Promise.all(reading));
   }
 
-  /** See `RunningBroker.storage`. */
+  /** See `ManagedBroker.storage`. */
   async storage(account: string): Promise<readonly StreamStorage[]> {
     const stored = (await this.#monitored.storage.get(account)?.()) ?? [];
     return await Promise.all(
@@ -265,20 +274,20 @@ export class Monitor {
     );
   }
 
-  /** See `RunningBroker.writeErrors`. */
+  /** See `ManagedBroker.writeErrors`. */
   async writeErrors(account: string, streams: readonly StreamStorage[]): Promise<ReadonlyMap<string, string>> {
     const deployment = this.#monitored.deployments.get(account);
     return deployment === undefined ? new Map() : await readWriteErrors(deployment.requests, streams);
   }
 
-  /** See `RunningBroker.entities`. */
+  /** See `ManagedBroker.entities`. */
   async entities(): Promise<readonly EntityStatus[]> {
     if (this.#serviceBus === undefined || !this.#leadsRoot) return [];
     const parts = this.#serviceBus.streams.map((each) => readPart(each.isTenant, () => each.status()));
     return (await Promise.all(parts)).flat(2);
   }
 
-  /** See `RunningBroker.led`. */
+  /** See `ManagedBroker.led`. */
   async led(): Promise<readonly VirtualHostStatus[]> {
     const led = this.#monitored.virtualHosts.filter(({ virtualHost }) => virtualHost.trimming.isLeader);
     const parts = led.map(({ vhost, isTenant, virtualHost: { inspector } }) =>

@@ -20,6 +20,8 @@ export interface OpenAccount {
   readonly listener: JetStreamListeners;
   /** The virtual host that is opened with the gateway's own login. */
   readonly own: OpenVirtualHost;
+  /** See `ManagedBroker.migrate`. */
+  migrate(): Promise<void>;
   /** Disconnects its clients first. Never rejects. */
   close(reason: string): Promise<void>;
 }

@@ -25,6 +25,7 @@ export class Actor {
   #client: Client | undefined;
   #exists = false;
   #drainer: Client | undefined;
+  #latestProbe = "";
 
   constructor(site: Site, vhost: string, role: Role) {
     this.#site = site;
@@ -51,6 +52,7 @@ export class Actor {
   /** Resolves when the queue has delivered a new message. The consumer stays. */
   async drain() {
     if (this.#role !== "exclusive") void this.#client?.lose();
+    const probes: string[] = [];
     for (let hasArrived = false; !hasArrived; await sleep(100))
       await this.#attempt(async (client) => {
         if (client !== this.#drainer) {
@@ -64,7 +66,12 @@ export class Actor {
         }
         if (this.#role === "limited" && (await client.count(this.queue)) >= LIMIT) return;
         const { id, outcome } = await client.publish("", this.queue);
-        hasArrived = outcome === "acked" && (await until(() => this.#hasCome(client, id), 2_000));
+        if (outcome === "acked") probes.push(id);
+        this.#latestProbe = probes.at(-1) ?? "";
+        hasArrived = await until(
+          () => probes.some((each) => this.#hasCome(client, each)),
+          outcome === "acked" ? 2_000 : 0,
+        );
       });
   }
 
@@ -78,21 +85,21 @@ export class Actor {
       });
     if (!this.#drainer?.isOpen) await this.drain();
     const client = this.#drainer as Client;
+    // A slow queue got several probes, and its drain has ended at the first one.
+    await until(() => this.#hasCome(client, this.#latestProbe), TARGET_DRAIN_MS);
     const left = await client.count(this.queue);
     if (left > 0) violate(`the drained queue ${this.queue} counts ${left} messages`);
+    const missing = (queue: string) =>
+      client.history.publishes.filter(
+        ({ id, routingKey, outcome }) =>
+          routingKey === queue && outcome === "acked" && !this.#hasCome(client, id) && !this.#site.deleted.has(id),
+      );
+    // The drain has emptied the queue, but the target may still be delivering its backlog.
+    if (this.#role === "moved") await until(() => missing(this.#target).length === 0, TARGET_DRAIN_MS);
     if (this.#role !== "overflowing") for (const queue of this.#queues) client.history.drained.set(queue, time.now);
     else {
-      const missing = () =>
-        client.history.publishes.filter(
-          ({ id, routingKey, outcome }) =>
-            routingKey === this.queue &&
-            outcome === "acked" &&
-            !this.#hasCome(client, id) &&
-            !this.#site.deleted.has(id),
-        );
-      // The drain has emptied the queue, but the target may still be delivering its backlog.
-      await until(() => missing().length === 0, TARGET_DRAIN_MS);
-      for (const { id } of missing()) violate(`${id} left ${this.queue} without a dead letter`);
+      await until(() => missing(this.queue).length === 0, TARGET_DRAIN_MS);
+      for (const { id } of missing(this.queue)) violate(`${id} left ${this.queue} without a dead letter`);
     }
     await sleep(1);
     for (const queue of this.#queues) await client.delete(queue);

@@ -6,7 +6,7 @@ const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
 
 /** Resolves to the output of main.ts. */
 export function simulate(...args: string[]): Promise<string> {
-  const flags = ["--conditions=@amqp/source", "--experimental-strip-types", "--no-warnings"];
+  const flags = ["--conditions=@amqp/source"];
   return new Promise((resolve) =>
     execFile(process.execPath, [...flags, MAIN, ...args], { maxBuffer: 2 ** 26 }, (_, out, err) => resolve(out + err)),
   );

@@ -8,7 +8,7 @@ import { sleep, time, until } from "./time.ts";
 
 const DEAD_AFTER_MS = 10_000;
 const LEASE_MS = 3_000;
-/** guarantees.md, "How long recovery takes". */
+/** failures.md, "How long recovery takes". */
 const DELETED_WITHIN_MS = 15_000;
 
 const KINDS = {

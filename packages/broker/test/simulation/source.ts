@@ -68,6 +68,9 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "retention/superseded.ts": { BATCH_MESSAGES: [7] },
 };
 
+const WINDOW = "reader/lane.ts WINDOW_BYTES";
+const CHANGE_COST = "reader/body-balance.ts CHANGE_COST_BYTES";
+
 const variables = new Map<string, { readonly real: number; set(value: number): void }>();
 const applied = new Set<Patch>();
 
@@ -100,13 +103,17 @@ export function prepareSource(patches: readonly Patch[]): () => void {
 
 /** Gives each limit a tiny value with that probability, and returns those. */
 export function drawLimits(probability: number): string[] {
-  return Object.entries(LIMITS).flatMap(([file, limits]) =>
-    Object.entries(limits).flatMap(([name, tiny]) => {
-      const value = tiny.length > 0 && random.chance(probability) ? random.pick(tiny) : undefined;
-      setLimit(`${file} ${name}`, value);
-      return value === undefined ? [] : `${name}=${value}`;
-    }),
-  );
+  const drawn = new Map<string, number>();
+  for (const [file, limits] of Object.entries(LIMITS))
+    for (const [name, tiny] of Object.entries(limits)) {
+      setLimit(`${file} ${name}`, undefined);
+      if (tiny.length > 0 && random.chance(probability)) drawn.set(`${file} ${name}`, random.pick(tiny));
+    }
+  // A change of a cursor discards a window, so it never costs less than one.
+  const changeCost = drawn.get(CHANGE_COST);
+  if (changeCost !== undefined) drawn.set(WINDOW, Math.min(changeCost, drawn.get(WINDOW) ?? changeCost));
+  for (const [limit, value] of drawn) setLimit(limit, value);
+  return [...drawn].map(([limit, value]) => `${limit.split(" ")[1]}=${value}`);
 }
 
 export function setLimit(fileAndName: string, value: number | undefined): void {

@@ -20,7 +20,7 @@ const CALL_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 50;
 const MAX_SEARCH_MS = 500;
 
-/** There is no leader in time, or JetStream does not answer it. Gateways of other versions know it by its `name`. */
+/** There is no leader in time, or JetStream does not answer it. Other gateways know it by its `name`. */
 class NoLeader extends JetStreamUnavailable {
   override readonly name: string = "NoLeader";
 }
@@ -150,7 +150,7 @@ export class LeaderClient {
       const leader = topology.leader();
       if (election.isLeader) return true;
       if (leader === undefined || leader === gateways.self) continue;
-      // Leaders of every version answer this, and no queue has an empty name.
+      // Only a leader answers this, and no queue has an empty name.
       if ((await gateways.ask(leader, "lead.used", { queue: "" }, MAX_SEARCH_MS)) !== undefined) return true;
     }
     return false;

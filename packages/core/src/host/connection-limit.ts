@@ -14,16 +14,14 @@ export class VirtualHostConnectionLimit implements ConnectionLimits {
 
   countElsewhere(): Promise<unknown> | undefined {
     if (this.#limit < 0) return undefined;
-    const { inspector, context } = this.#gateway;
-    return inspector.gateways().then(({ items }) => {
-      const others = items.filter(({ id }) => id !== context.gateways.self);
-      this.#elsewhere = others.reduce((sum, { connections }) => sum + connections, 0);
+    return this.#gateway.inspector.connectionsElsewhere().then((count) => {
+      this.#elsewhere = count;
     });
   }
 
   checkConnection(): Refusal | undefined {
     const limit = this.#limit;
-    if (limit < 0 || this.#elsewhere + this.#gateway.clients.connected().length < limit) return undefined;
+    if (limit < 0 || this.#elsewhere + this.#gateway.clients.connectionCount < limit) return undefined;
     return refuse("too-many-connections", { present: `${limit}` });
   }
 

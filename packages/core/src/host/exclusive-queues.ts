@@ -26,8 +26,7 @@ export class ExclusiveQueues {
 
   /** The connection has the queue, or is declaring it. It may have closed already, if the leader or NATS was slow. */
   add(connection: string, queue: string): void {
-    const names = this.#byConnection.get(connection) ?? new Set<string>();
-    this.#byConnection.set(connection, names.add(queue));
+    this.#byConnection.getOrInsertComputed(connection, () => new Set()).add(queue);
     // The deletion is deferred, so that it does not run inside the topology's listener.
     if (!this.#options.isOpen(connection)) queueMicrotask(() => this.#deleteInBackground(connection));
   }

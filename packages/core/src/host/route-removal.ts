@@ -3,15 +3,21 @@
  * queue, and then unbinds the dead-letter queue. The source queue's owner routes the dead letter a little later, and
  * would find no target.
  */
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import type { Exchange, Queue, Topology } from "@amqp/topology";
-import { keyMatches } from "@amqp/translator";
+import { keyMatches, matches } from "@amqp/translator";
 import { forEachConcurrently, settledOr } from "@amqp/util";
 import { mayOweDeadLetters } from "../leader/endings.ts";
 import { dropHeadLimit } from "../policies/effective.ts";
 import { ConsumerMissing } from "../storage/consumer-state.ts";
+import { intervalsOf } from "../storage/stream-search.ts";
 import type { GatewayContext } from "./context.ts";
 
 const MAX_CONCURRENT_WAITS = 256;
+/** Asking a queue takes about two requests. With fewer queues or more subjects, a list of the subjects costs more. */
+const MIN_QUEUES_TO_LIST = 4;
+const SUBJECTS_PER_QUEUE = 100;
+const MAX_LISTED_SUBJECTS = 2_000;
 
 /** Whether a change may affect the messages that reach this exchange with this routing key, or with an unknown one. */
 type Removal = (exchange: Exchange, routingKey: string | undefined) => boolean;
@@ -43,12 +49,35 @@ export async function storeLettersBefore(context: GatewayContext, removal: Remov
       deadLetterRoute(topology, queue).some((exchange) => removal(exchange, queue.policy?.deadLetter?.key)),
   );
   const end = sources.some(canOverflow) ? await jetstream.lastSequence() : 0;
-  await forEachConcurrently(sources, MAX_CONCURRENT_WAITS, async (queue) => {
-    const causes = returned(queue) + (canOverflow(queue) ? end : 0);
-    if (causes === awaitedCauses.get(queue) || topology.queue(queue.name)?.id !== queue.id) return;
+  const causesOf = (queue: Queue): number => returned(queue) + (canOverflow(queue) ? end : 0);
+  const changed = sources.filter((queue) => causesOf(queue) !== awaitedCauses.get(queue));
+  await forEachConcurrently(await withoutEmpty(context, changed), MAX_CONCURRENT_WAITS, async (queue) => {
+    if (topology.queue(queue.name)?.id !== queue.id) return;
+    const causes = causesOf(queue);
     await storeLetters(context, queue);
     awaitedCauses.set(queue, causes);
   });
+}
+
+/**
+ * A message stays in the stream until its dead letter is stored, so a queue without any message there owes none. One
+ * list of the stream's subjects tells that for all queues.
+ */
+async function withoutEmpty({ topology, jetstream }: GatewayContext, queues: Queue[]): Promise<Queue[]> {
+  if (queues.length < MIN_QUEUES_TO_LIST) return queues;
+  const [state] = await Promise.all([jetstream.streamState(), topology.sync()]);
+  if (state.subjects > Math.min(MAX_LISTED_SUBJECTS, queues.length * SUBJECTS_PER_QUEUE)) return queues;
+  const subjects = new Set(await jetstream.subjectsOn(`${topology.root}.>`));
+  const listed = [...subjects];
+  // Only literal subjects are certain to be listed as they are stored.
+  if (!listed.every(isLiteralSubject)) return queues;
+  const hasMessage = (filter: string): boolean =>
+    isLiteralSubject(filter) ? subjects.has(filter) : listed.some((subject) => matches(filter, subject));
+  return queues.filter((queue) =>
+    [queue, ...topology.levelsOf(queue)].some((level) =>
+      intervalsOf(topology, level).some(({ filters }) => filters.some(hasMessage)),
+    ),
+  );
 }
 
 /** A damaged queue, and an exclusive queue whose gateway has gone, must not block the commands on other objects. */

@@ -1,19 +1,17 @@
 /**
- * Counts and reports the messages that end with a queue which no client deletes. A count is exact or unknown, and never
- * prevents the deletion.
+ * Counts and reports the messages that end with a queue which no client deletes. A count never prevents the deletion.
  */
 import type { Queue } from "@amqp/topology";
+import { antichain } from "@amqp/translator";
 import { within } from "@amqp/util";
 import { usesReader } from "../ports/records/queue-storage.ts";
 import { shownName } from "../ports/records/shown-name.ts";
-import { holdsAny } from "../storage/stream-search.ts";
+import { countByConsumers } from "../storage/stream-count.ts";
+import { anyWithin, holdsAny, intervalsOf, isWidened, segmentsAbove } from "../storage/stream-search.ts";
 import type { LeaderContext } from "./context.ts";
 
-/**
- * A closing connection or a declaration of the same name may wait for the count, so this is less than either of them
- * waits.
- */
-export const COUNT_TIMEOUT_MS = 1_000;
+/** A declaration of the same name may wait for the count, so this is less than it waits. */
+const COUNT_TIMEOUT_MS = 1_000;
 
 /** A number of messages; null if it is unknown. */
 export type Leftovers = number | null;
@@ -42,11 +40,33 @@ export async function countUnowned(context: LeaderContext, queue: Queue): Promis
 }
 
 /**
+ * Counts the messages above `position` of a queue that has just ended, so that its deletion waits for no count. The
+ * queue's consumer knows the number. If the deletion has overtaken that question, the stream is searched instead. The
+ * trim pauses for that search after a change of the topology.
+ */
+export async function countUnread(
+  { jetstream, topology }: Pick<LeaderContext, "jetstream" | "topology">,
+  queue: Queue,
+  position: number,
+): Promise<Leftovers> {
+  // The bindings end with the queue, so they are read before the first wait.
+  const intervals = isWidened(topology, queue) ? undefined : intervalsOf(topology, queue);
+  const state = usesReader(queue) ? undefined : await jetstream.consumerState(queue.name);
+  if (state?.queueId === queue.id) return state.pending;
+  if (intervals === undefined) return null;
+  const end = await jetstream.lastSequence();
+  const ended = intervals.map((each) => ({ ...each, until: Math.min(each.until ?? end, end) }));
+  const segments = segmentsAbove(position, ended);
+  if (!(await anyWithin(jetstream, segments, end))) return 0;
+  return await countByConsumers(jetstream, antichain(intervals.flatMap(({ filters }) => filters)), segments);
+}
+
+/**
  * Lists the messages of a queue that has ended. The application of an expired queue expected its dead letters, if it
  * has any.
  */
 export function reportLeftovers(
-  { discards, log }: LeaderContext,
+  { discards, log }: Pick<LeaderContext, "discards" | "log">,
   { name, level, policy }: Queue,
   messages: Leftovers,
   { hasExpired = false }: { readonly hasExpired?: boolean } = {},

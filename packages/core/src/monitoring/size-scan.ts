@@ -11,6 +11,7 @@ import { FilterIndex } from "@amqp/translator";
 import { atMost, type Lifetime, OBJECT_COST, Slices } from "@amqp/util";
 import type { Log } from "../logger.ts";
 import type { ConsumerState, StoredMessage, StreamReader, StreamState, TrimmedStream } from "../ports/jetstream.ts";
+import type { SizeOptions } from "../ports/reporting/reports.ts";
 import type { HeaderScan } from "../storage/header-scan.ts";
 import { intervalsOf } from "../storage/stream-search.ts";
 import { SizeRuns } from "./size-runs.ts";
@@ -65,6 +66,8 @@ export class SizeScan {
   #creditedAt = 0;
   /** Set while the scan runs. Resolves when it has caught up, or pauses. */
   #progress: PromiseWithResolvers<void> | undefined;
+  /** Resolves after the next batch. */
+  #batch: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(context: SizeScanContext, consumers: Consumers | undefined) {
     this.#context = context;
@@ -77,7 +80,7 @@ export class SizeScan {
   }
 
   /** Scans the new messages, but waits only briefly for that. Never rejects. */
-  async catchUp(): Promise<void> {
+  async catchUp({ isBrief = false }: SizeOptions = {}): Promise<void> {
     this.#askedAt = performance.now();
     if (this.#progress === undefined) {
       this.#progress = Promise.withResolvers();
@@ -88,7 +91,8 @@ export class SizeScan {
           this.#progress = undefined;
         });
     }
-    await atMost(MAX_WAIT_MS, this.#progress.promise);
+    const { promise } = this.#progress;
+    await atMost(MAX_WAIT_MS, isBrief ? Promise.race([promise, this.#batch.promise]) : promise);
   }
 
   /** The durable consumers that are no queues. The scan starts again for a new one that needs scanned messages. */
@@ -129,6 +133,8 @@ export class SizeScan {
       await this.#add(listed.filter(({ sequence }) => sequence <= lastSequence));
       this.#position = Math.min(lastSequence, listed.at(-1)?.sequence ?? lastSequence);
       this.#creditMs -= Math.min(MAX_DEBT_MS, performance.now() - start);
+      this.#batch.resolve();
+      this.#batch = Promise.withResolvers();
     }
     for (const runs of this.#runs.values()) runs.trim(state.firstSequence);
   }

@@ -158,7 +158,7 @@ export function needsWatching({
 }
 
 /** As in RabbitMQ, the strategy applies only together with `reject-publish`. */
-export function keepsDeadLetters(queue: Queue | undefined): boolean {
+export function keepsDeadLetters(queue: { readonly policy?: QueuePolicy | undefined } | undefined): boolean {
   const { keepsDeadLetters: keeps, overflow, deadLetter } = queue?.policy ?? {};
   return keeps === true && overflow === "reject-publish" && deadLetter !== undefined;
 }

@@ -43,6 +43,8 @@ export interface PublishSink extends WriteSink {
   readonly publisher?: unknown;
   /** `subject` is the forbidden subject if it was `denied`, and the name of a full queue if it was `rejected`. */
   published(tag: number, outcome: PublishOutcome, subject?: string): void;
+  /** Stops reading from the publisher until `resumed` resolves. Needed if it does not wait for its outcomes. */
+  readonly pauseUntil?: ((resumed: Promise<unknown>) => void) | undefined;
 }
 
 /** A message to publish. */
@@ -191,7 +193,7 @@ export class NameClash extends Error {
   }
 }
 
-/** JetStream, or this gateway's lease, was unavailable. Gateways of other versions know it by its `name`. */
+/** JetStream, or this gateway's lease, was unavailable. Other gateways know it by its `name`. */
 export class JetStreamUnavailable extends Error implements JetStreamFailure {
   override readonly name: string = "BusAway";
   readonly code: number = 0;

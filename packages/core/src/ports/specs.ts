@@ -22,6 +22,8 @@ export interface ExchangeSpec {
 export interface QueueSpec {
   /** Empty: a name is generated. */
   readonly name: string;
+  /** The end of the generated name, instead of a random one. A repeated declaration then finds the same queue. */
+  readonly nameSuffix?: string | undefined;
   readonly durable: boolean;
   readonly exclusive: boolean;
   readonly autoDelete: boolean;

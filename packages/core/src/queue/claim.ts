@@ -173,7 +173,7 @@ export class Claim {
       const reports = this.#context.reports();
       this.#ticket = this.#context.nextNumber();
       const grant = await peers.own(this.ownership);
-      if (grant.replica !== self) return grant.replica;
+      if (grant.gateway !== self) return grant.gateway;
       // The sync brings the previous owner's handover, and the gateways that may hold its deliveries.
       await topology.sync();
       const present = topology.queue(queue.name);

@@ -7,7 +7,10 @@
 export const SMALL_BODY_BYTES = 1_024;
 /** The cost of reading one body later, in bytes. A higher value saves requests, and transfers more unused bodies. */
 const SECOND_READ_BYTES: number = 32 * 1024;
-/** The cost of a change, which replaces the cursor and discards the messages on their way. */
+/**
+ * The cost of a change, which replaces the cursor and discards the messages on their way. With less than a lane's
+ * window, the changes could take most of the lane's time.
+ */
 const CHANGE_COST_BYTES: number = 4 * 1024 * 1024;
 
 export class BodyBalance {

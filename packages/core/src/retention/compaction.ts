@@ -216,7 +216,7 @@ export class Compaction {
       if (await view.mayBeRebuilt(atHead)) return false;
       for (const { filter, below, pauses = [] } of worth)
         for (const end of [...pauses, below]) {
-          // A leader of an earlier release ignores the fence.
+          // A bind that waits for the fence need not wait for the remaining purges.
           if (mayBeExtended()) return false;
           const messages = await view.purge(filter, end);
           if (messages > 0) removed.set(filter, (removed.get(filter) ?? 0) + messages);

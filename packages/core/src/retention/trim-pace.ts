@@ -13,6 +13,8 @@ import { Crowding } from "./crowding.ts";
  */
 const MIN_GROWTH_MESSAGES = 1_000;
 const MIN_GROWTH_BYTES = 16 * 1024 * 1024;
+/** After this time without that growth, the consumers are read anyway: they may have finished a backlog. */
+const MAX_GROWTH_WAIT_MS = 20_000;
 /** Above this share of the size limit, free space matters more than latency, and trims do not wait. */
 const NEARLY_FULL_RATIO = 0.5;
 /**
@@ -59,6 +61,7 @@ export class TrimPace {
   #nextRead = Number.NEGATIVE_INFINITY;
   #nextQuietRead = Number.NEGATIVE_INFINITY;
   #nextTrim = Number.NEGATIVE_INFINITY;
+  #growthDeadline = Number.POSITIVE_INFINITY;
   readonly #reads: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
   readonly #trims: UsualDuration = new UsualDuration(PLAUSIBLE_DURATION_MS);
 
@@ -67,6 +70,7 @@ export class TrimPace {
    */
   look(stream: StreamState, now: number): void {
     const { bytes, lastSequence, maxBytes, subjects } = stream;
+    if (this.#afterLastTrim === undefined) this.#growthDeadline = now + MAX_GROWTH_WAIT_MS;
     this.#afterLastTrim ??= stream;
     this.#isQuiet = lastSequence === this.#lastSequence;
     this.#lastSequence = lastSequence;
@@ -97,7 +101,8 @@ export class TrimPace {
   mayRead(now: number): boolean {
     if (this.#isCrowded) return true;
     if (this.#isFull || this.#isIdle(now)) return now >= this.#nextQuietRead;
-    return (this.#hasGrownEnough || this.#isQuiet) && now >= this.#nextRead && now >= this.#nextTrim;
+    const isDue = this.#hasGrownEnough || this.#isQuiet || now >= this.#growthDeadline;
+    return isDue && now >= this.#nextRead && now >= this.#nextTrim;
   }
 
   /** Whether to trim now. `isAll`: the trim would empty the stream. `isMost`: it would remove more than half. */
@@ -109,6 +114,7 @@ export class TrimPace {
   wasRead(now: number, took: number, consumers: number = this.#crowding.consumers): void {
     this.#crowding.consumers = consumers;
     if (this.#isCrowded) this.#crowding.reset(this.#subjects);
+    this.#growthDeadline = now + MAX_GROWTH_WAIT_MS;
     this.#nextRead = now + this.#reads.after(took) * READ_PAUSE_FACTOR;
     this.#nextQuietRead = now + Math.min(took * READ_PAUSE_FACTOR, MAX_QUIET_READ_PAUSE_MS);
   }

@@ -242,7 +242,7 @@ export class RetentionView {
     if (recorded === undefined) return false;
     const { queue, namespace } = recorded;
     if (queue.extendedAt !== undefined) return queue.extendedAt >= state.revision;
-    // A leader of an earlier release writes only the binding.
+    // A stored binding may lack that mark.
     const read = new Set(state.filters);
     return !namespace.filters(queue.name).every((filter) => read.has(filter));
   }

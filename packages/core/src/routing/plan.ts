@@ -20,6 +20,8 @@ export interface Plan {
   readonly subjectQueues?: readonly string[];
   /** The queues that reject it. */
   readonly full?: readonly Queue[];
+  /** It has a time to live of its own. */
+  readonly expires?: boolean;
   /** Its way through the exchanges, where that had to be looked up. */
   readonly reach?: Reach;
   /** The exchanges whose outlets get a copy. */

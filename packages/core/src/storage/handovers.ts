@@ -1,8 +1,8 @@
 /**
  * Fits the handovers of all queues into the one value that they share in the bucket.
  *
- * Earlier releases read only `deaths`, so that list keeps all its room. The deaths beyond it are compressed into
- * `packedDeaths`, which gets half as much room again.
+ * The deaths that do not fit into the list `deaths` are compressed into `packedDeaths`, which gets half as much room
+ * again.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Handover } from "@amqp/topology";
@@ -42,7 +42,7 @@ export function countDeaths({ deaths = [], packedDeaths = [] }: Partial<Handover
 }
 
 export function deathsOf({ levels, deaths = [], packedDeaths = [] }: Handover): Death[] {
-  // After NATS has lost the stream's end, a leader of any release moves the levels back, but leaves the packs alone.
+  // After NATS has lost the stream's end, the leader moves the levels back, but leaves the packs alone.
   const ends = new Map(levels.map(([name, , seenUpTo]) => [name, seenUpTo]));
   return deaths.concat(
     packedDeaths.flatMap(unpack).filter(([sequence, , level]) => sequence <= (ends.get(level) ?? 0)),

@@ -77,8 +77,7 @@ export class StreamQueues {
       this.#toDeliveries(queue),
       (arrived) => new Tail(stream, above, arrived, this.#log),
     );
-    const all = this.#consumers.get(queue.name) ?? new Set();
-    this.#consumers.set(queue.name, all.add(consumer));
+    this.#consumers.getOrInsertComputed(queue.name, () => new Set()).add(consumer);
     return { cancel: async () => this.#end(queue.name, consumer), fetch: (count) => consumer.fetch(count) };
   }
 

@@ -1,7 +1,7 @@
 // A gateway that starts alone deletes what ends with the broker, so it needs proof that no other one runs.
 
 import { fake } from "@amqp/harness/fake.ts";
-import type { ReplicaRecord } from "@amqp/topology";
+import type { GatewayRecord } from "@amqp/topology";
 import { BucketSilent } from "@amqp/topology";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startsAlone } from "../../src/gateways/first-start.ts";
@@ -32,7 +32,7 @@ it.for<[string, boolean | "unknown", object]>([
   const sync = vi.fn();
   const topology = {
     sync,
-    replicas() {
+    gateways() {
       const lease = sync.mock.calls.length === 0 ? scene.before : scene.after;
       return new Map(lease === undefined ? [] : [["other", lease]]);
     },
@@ -48,7 +48,7 @@ it.for<[string, boolean | "unknown", object]>([
     time: { unbrokenMs: 0 },
     beforeStart: { ttlMs: 3_000 },
   };
-  const leases = { renewalOf: ({ revision }: ReplicaRecord) => revision };
+  const leases = { renewalOf: ({ revision }: GatewayRecord) => revision };
   const starting = startsAlone(fake(topology), fake(leases), fake({ watch, prefix: "" }));
   if (verdict === "unknown") await expect(starting).rejects.toThrow(BucketSilent);
   else expect(await starting).toBe(verdict);

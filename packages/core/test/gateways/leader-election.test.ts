@@ -30,7 +30,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-const alive = (): string[] => [...topology.replicas().keys()];
+const alive = (): string[] => [...topology.gateways().keys()];
 
 /** Ends the gateway's lease, as an expiry does. */
 async function endLease(gateway: string): Promise<void> {

@@ -97,17 +97,11 @@ describe("the broker's deletion of a queue", () => {
 describe("a closed connection's exclusive queues", () => {
   const exclusive = { connection: "owner", replica: "self" };
 
-  it("ask no further owner for a count after their shared timeout", async () => {
-    vi.useFakeTimers();
-    onTestFinished(() => void vi.useRealTimers());
+  it("end without a count", async () => {
     const context = leader({ exclusive });
-    context.count.mockReturnValue(new Promise(() => undefined));
-    const names = Array.from({ length: 1_000 }, (_, at) => `q${at}`);
-    const deletion = queuesOf(context).deleteOwned("owner", names);
-    await vi.runAllTimersAsync();
-    await deletion;
-    expect(context.topology.removeQueue.mock.calls.length).toBeGreaterThanOrEqual(names.length);
-    expect(context.count.mock.calls.length).toBeLessThan(100);
+    await queuesOf(context).deleteOwned("owner", ["q"]);
+    expect(context.topology.removeQueue).toHaveBeenCalled();
+    for (const asked of [context.count, context.jetstream.nextAbove]) expect(asked).not.toHaveBeenCalled();
   });
 
   it.for([false, true])("give way to a declaration unless the connection is open (%s)", async (isOpen) => {

@@ -1,9 +1,9 @@
 import { withoutPurged } from "@amqp/topology";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { purgedUpTo } from "../../src/leader/skip.ts";
 
-it("after any purges, a queue has its held and its new messages, and none that was purged", () => {
+it("after any purges, a queue has its held and its new messages, and none that was purged", async () => {
   const round = fc.record({
     delivered: fc.nat(3),
     ready: fc.integer({ min: 1, max: 4 }),
@@ -25,5 +25,5 @@ it("after any purges, a queue has its held and its new messages, and none that w
       expect([...held, end + 1, ...purged].filter(has)).toEqual([...held, end + 1]);
     }
   });
-  fc.assert(property, { seed: 60, numRuns: 300 });
+  await fc.assert(property, { seed: 60, numRuns: 300 });
 });

@@ -1,6 +1,6 @@
 /** When a server counts as ended, by a clock and answers of the test's own. */
 import type { ServerRun } from "@amqp/topology";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import { SERVER_SILENCE_TIMEOUT_MS, Servers } from "../../src/leader/servers.ts";
 
@@ -80,8 +80,8 @@ describe("a server's run", () => {
     expect(await silent).toBeUndefined();
   });
 
-  test("that answers at least every few seconds never ends, whoever else comes and goes", () => {
-    fc.assert(
+  test("that answers at least every few seconds never ends, whoever else comes and goes", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.record({ heard: fc.boolean(), other: fc.boolean() }), { maxLength: 60 }), (seconds) => {
         now = 0;
         let silent = 0;

@@ -183,7 +183,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
 const STALL = 10_000;
 
 /** The change with a leader that lives; resolves to its writes. */
-async function writesOf({ before, change }: Change, expect: ExpectStatic): Promise<readonly string[]> {
+async function writesOf({ before, change, writes }: Change, expect: ExpectStatic): Promise<readonly string[]> {
   const server = await startNats();
   const mortality = new Mortality();
   const rig = await openRig(server.url, mortality);
@@ -191,6 +191,8 @@ async function writesOf({ before, change }: Change, expect: ExpectStatic): Promi
   await before?.(rig.broker, session, expect);
   mortality.arm();
   await change(rig.broker, session);
+  await eventually(expect, async () => mortality.written.length >= writes.length, true);
+  // Time for a write too many.
   await new Promise((resolve) => setTimeout(resolve, 700));
   const written = [...mortality.written];
   await rig.close();

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { base64Length, formatOf, HEADER_OVERHEAD, PropsHeader, readProps } from "../../src/nats/headers.ts";
 
@@ -8,8 +8,8 @@ describe("the header of a message", () => {
 
   const formats = fc.constantFrom("amqp-0-9-1" as const, "amqp-1.0" as const);
 
-  it("brings back every octet and its format, of any properties after any others", () => {
-    fc.assert(
+  it("brings back every octet and its format, of any properties after any others", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(octets, formats), { minLength: 1, maxLength: 5 }), (all) => {
         const header = new PropsHeader();
         for (const [properties, format] of all) {

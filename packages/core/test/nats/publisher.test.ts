@@ -233,8 +233,11 @@ describe("publishes", () => {
     const outcomes = new Outcomes();
     for (let i = 0; i < 10; i++) js.publish("amqp._.x", NONE, [], outcomes, i);
     const since = ownTime();
-    await until(() => outcomes.count("refused") === 10);
+    await until(() => outcomes.of.size === 10);
     expect(ownTime() - since).toBeLessThan(DEFAULT_BUS_TIMEOUT);
+    // One publish at a time is repeated. If the timeout passes before NATS has answered it, its outcome is unknown.
+    expect(outcomes.count("unknown")).toBeLessThanOrEqual(1);
+    expect(outcomes.count("refused") + outcomes.count("unknown")).toBe(10);
     await until(() => js.hasCapacity);
     expect(told.events).toEqual(["stalled true", "stalled false", "room"]);
     await delivering.request("$JS.API.STREAM.UPDATE.AMQP", JSON.stringify(config));

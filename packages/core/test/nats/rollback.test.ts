@@ -2,7 +2,7 @@ import { quietLog } from "@amqp/harness/fake.ts";
 import { startNats } from "@amqp/harness/nats/server.ts";
 import { Requests, RollbackGuard, readSequence, StreamRequests, unguarded } from "@amqp/jetstream/internal";
 import { jetstreamManager } from "@nats-io/jetstream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { Health } from "../../src/host/health.ts";
 import { openJetStream } from "../../src/nats/jetstream.ts";
@@ -77,9 +77,9 @@ test("the state that a member of a leaderless stream reports is not used", async
   expect(await new StreamRequests(requests, "AMQP").state()).toMatchObject({ lastSequence: 9 });
 });
 
-test("the sequence of a PubAck is read whatever the stream and domain are called", () => {
+test("the sequence of a PubAck is read whatever the stream and domain are called", async () => {
   const name = fc.oneof(fc.string(), fc.constantFrom("seq", 'q":1', '"seq":2'));
-  fc.assert(
+  await fc.assert(
     fc.property(name, fc.option(name, { nil: undefined }), fc.maxSafeNat(), (stream, domain, seq) => {
       expect(readSequence(Buffer.from(JSON.stringify({ stream, domain, seq, count: 5 })))).toBe(seq);
     }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Checkpoint, isSettled, merged, NO_CHECKPOINT, settledUpTo } from "../../src/ports/records/checkpoint.ts";
 import { CheckpointPace } from "../../src/queue/checkpoint-pace.ts";
@@ -30,7 +30,7 @@ const settledIn = (stream: Stream, checkpoint: Checkpoint) =>
 const withFate = (stream: Stream, wanted: string) =>
   stream.flatMap((fate, index) => (fate === wanted ? index + 1 : []));
 const stored = (body: Uint8Array, more = {}) => ({ body, sequence: 1_000, time: 5_000, ...more });
-const check = <T>(property: fc.IProperty<T>) => fc.assert(property, { seed: 76, numRuns: 300 });
+const check = <T>(property: fc.Property<T>) => fc.assert(property, { seed: 76, numRuns: 300 });
 
 describe("a checkpoint", () => {
   it("names exactly the settled messages and the failures, also after it was stored", () =>

@@ -9,7 +9,15 @@ const GATEWAYS = { a: fake<Gateway>({}), b: fake<Gateway>({}) };
 
 function stage(maxLength: number) {
   const parts = {
-    state: { policy: { maxLength, maxBytes: undefined } },
+    state: {
+      policy: {
+        maxLength,
+        maxBytes: undefined,
+        overflow: undefined,
+        deadLetter: undefined,
+        keepsDeadLetters: undefined,
+      },
+    },
     clock: { soon: queueMicrotask },
     jetstream: { outageTimeoutMs: 30_000 },
     changed: vi.fn(),

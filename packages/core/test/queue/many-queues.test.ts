@@ -36,6 +36,20 @@ it.for([1, 512, 1_300])("each of %i queues has one tick a second, and at most 51
   }
 });
 
+it("a stop also ends the queues that a count begins to use while the deliveries are returned", async () => {
+  const queue = (id: number) => fake<Queue>({ name: `q${id}`, id, exclusive: null, type: "classic" as const });
+  const context = { clock: { after: () => vi.fn() }, jetstream: { isConnected: false, forgetQueue: vi.fn() } };
+  const queues = new LocalQueues(fake<QueueContext>({ ...context, peers: {}, log: {} }));
+  vi.spyOn(LocalQueue.prototype, "close").mockResolvedValue();
+  const deleted = vi.spyOn(LocalQueue.prototype, "deleted").mockReturnValue();
+  onTestFinished(() => void vi.restoreAllMocks());
+  queues.of(queue(1));
+  const closing = queues.close();
+  const late = queues.of(queue(2));
+  await closing;
+  expect(deleted.mock.contexts.includes(late)).toBe(true);
+});
+
 it.for([
   ["other subscriptions use a part of the window", ({ window }) => window.grant(-10), false],
   ["the window is paused", ({ window }) => window.pause(), true],

@@ -1,6 +1,6 @@
 /** The laws of the queue's pure parts: whose turn it is, the order of ready messages, frames, where bindings hold. */
 import { matches } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeFrame, Link, TO_GATEWAY, TO_OWNER } from "../../src/queue/link.ts";
 import type { GatewayEvent, OwnerEvent } from "../../src/queue/protocol.ts";
@@ -59,7 +59,7 @@ describe("UnsettledMap", () => {
 });
 
 describe("Turns", () => {
-  it("serves the highest priority that wants a message, and nobody who has left or wants none", () => {
+  it("serves the highest priority that wants a message, and nobody who has left or wants none", async () => {
     const step = fc.record({
       what: fc.constantFrom("add", "remove", "grant", "reduce", "next", "next", "next"),
       who: fc.nat(9),
@@ -87,10 +87,10 @@ describe("Turns", () => {
         expect([turns.wanted(1_000), turns.wanted(4)]).toEqual([wanted, Math.min(wanted, 4)]);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it("lets nobody wait for more than one turn of each other member", () => {
+  it("lets nobody wait for more than one turn of each other member", async () => {
     const property = fc.property(fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 2, maxLength: 8 }), (rooms) => {
       const turns = new Turns<Taker>();
       const members = rooms.map((wanted) => taker(wanted));
@@ -104,7 +104,7 @@ describe("Turns", () => {
         turns.wake(next);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it("keeps a message for a higher priority that is about to have room", () => {
@@ -115,7 +115,7 @@ describe("Turns", () => {
   });
 });
 
-it("ready messages stay sorted, whichever leave and return", () => {
+it("ready messages stay sorted, whichever leave and return", async () => {
   const step = fc.tuple(fc.constantFrom("append", "append", "take", "return", "remove"), fc.nat(600));
   const property = fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
     const level = new Level("q", 0);
@@ -137,10 +137,10 @@ it("ready messages stay sorted, whichever leave and return", () => {
       model.map(({ sequence }) => sequence),
     );
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-it("a link carries any batch in frames within the limit, and notices a missing frame", () => {
+it("a link carries any batch in frames within the limit, and notices a missing frame", async () => {
   const bytes = fc.uint8Array({ maxLength: 900 }).map((array) => Buffer.from(array));
   const message = fc.record({
     sequence: fc.nat(),
@@ -176,7 +176,7 @@ it("a link carries any batch in frames within the limit, and notices a missing f
     expect(receive(frames)).toEqual(batches.flat());
     expect(receive(frames.toSpliced(lost % (frames.length - 1), 1)).at(-1)).toBe("gap");
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 describe("segmentsAbove", () => {
@@ -187,8 +187,8 @@ describe("segmentsAbove", () => {
     until: fc.option(fc.nat(12), { nil: undefined }),
   });
 
-  it("holds a message in the segment of its sequence iff some interval holds it", () => {
-    fc.assert(
+  it("holds a message in the segment of its sequence iff some interval holds it", async () => {
+    await fc.assert(
       fc.property(fc.nat(12), fc.array(interval, { maxLength: 6 }), (start, intervals) => {
         const segments = segmentsAbove(start, intervals);
         for (let sequence = start + 1; sequence <= 15; sequence++) {
@@ -210,8 +210,8 @@ describe("segmentsAbove", () => {
     );
   });
 
-  it("is one segment where every binding is open and begins at or below the start", () => {
-    fc.assert(
+  it("is one segment where every binding is open and begins at or below the start", async () => {
+    await fc.assert(
       fc.property(fc.array(interval, { maxLength: 6 }), (intervals) => {
         const open = intervals.map(({ filters, from }) => ({ filters, from }));
         expect(segmentsAbove(12, open)).toHaveLength(1);

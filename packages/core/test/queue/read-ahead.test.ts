@@ -1,5 +1,5 @@
 // Messages that are read ahead stay ready for clients: in order, counted, and not flagged.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { Delivery } from "../../src/ports/message.ts";
 import { acknowledged, Client, numberOf, numbers } from "./client.ts";
@@ -179,7 +179,7 @@ it("gets, requeues, counts and recoveries in any order behave as one queue", asy
     const got = await Promise.all([stage.take(), stage.take(), stage.take()]);
     for (const delivery of got.sort((a, b) => numberOf(a) - numberOf(b))) expectNext(delivery).settle("complete");
   };
-  for (const each of fc.sample(step, { seed: 35, numRuns: 60 })) {
+  for (const each of await fc.sample(step, { seed: 35, numRuns: 60 })) {
     if (each === "count") expect(await stage.cursor.ready()).toBe(6_000 - next);
     else if (each === "recover") stage.cursor.queues.consumerChanged(stage.name);
     else if (each === "together") await takeTogether();

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { RecentAcks } from "../../src/queue/state/recent-acks.ts";
 import { TestQueue } from "../rules/queue.ts";
 
-it("remembers at least the latest 8,192 acknowledgements, no others, and a bounded number", () => {
+it("remembers at least the latest 8,192 acknowledgements, no others, and a bounded number", async () => {
   const property = fc.property(fc.nat(40_000), fc.integer({ min: 1, max: 5_000 }), (count, lookupEvery) => {
     const acks = new RecentAcks();
     for (let at = 1; at <= count; at++) {
@@ -17,7 +17,7 @@ it("remembers at least the latest 8,192 acknowledgements, no others, and a bound
     }
     expect(acks.all.length).toBeLessThan(16_384);
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
 });
 
 it("remembers a burst of acknowledgements whole, however many messages were unsettled", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { SYSTEM_CLOCK } from "../../src/queue/clock.ts";
 import { RecoveryBudget } from "../../src/queue/recovery-budget.ts";
@@ -34,7 +34,7 @@ it.for([
   expect(nextStep(NO_PROGRESS, { ...SETTLED, ...observed }).step).toMatchObject(step);
 });
 
-it("a takeover ends, and accepts a missing message only after eight undisturbed rounds", () => {
+it("a takeover ends, and accepts a missing message only after eight undisturbed rounds", async () => {
   const round = fc.record({
     missing: fc.integer({ min: 1, max: 3 }),
     wasUndisturbed: fc.nat(9).map((draw) => draw > 0),
@@ -49,7 +49,7 @@ it("a takeover ends, and accepts a missing message only after eight undisturbed 
     if (next.step.kind === "done")
       expect(rounds.slice(last - 7, last + 1).every(({ wasUndisturbed }) => wasUndisturbed)).toBe(true);
   });
-  fc.assert(property, { seed: 60 });
+  await fc.assert(property, { seed: 60 });
 });
 
 it("the budget runs 64 takeovers at once, goes on after failures, and gives audits few turns meanwhile", async () => {

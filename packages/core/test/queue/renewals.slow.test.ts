@@ -39,7 +39,7 @@ test("only an idle consumer that would search the new keys renews its pulls earl
   });
   const body = new Uint8Array(2_048);
   for (let id = 0; !early.has("searching"); await sleep(100)) {
-    for (const end = id + 999; id < end; ) native.publish(`amqp.x.order.${id++}.created`, body);
+    for (const end = id + 999; id < end;) native.publish(`amqp.x.order.${id++}.created`, body);
     await native.request(`amqp.x.order.${id++}.created`, body, { timeout: 30_000 });
     await publish(broker, "", "literal", "shows how far the stream has grown");
     expect(id).toBeLessThan(200_000);

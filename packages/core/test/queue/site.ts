@@ -227,7 +227,7 @@ export class Cursor {
       untilReturned: async () => undefined,
       maxPayload: 1024 * 1024,
       send: (gateway, frame) => void setImmediate(() => site.cursors.get(gateway)?.queues.receive(frame)),
-      own: async (claim) => ({ replica: site.owners.claim(id, claim), flaggedUpTo }),
+      own: async (claim) => ({ gateway: site.owners.claim(id, claim), flaggedUpTo }),
       handOver: async (claim, to) => site.owners.handOver(id, claim, to),
       summon: async (gateway, queue) => site.cursors.get(gateway)?.queues.summoned(queue),
       disown: async () => true,

@@ -119,26 +119,21 @@ describe("an owner's settlements", () => {
 });
 
 it.for([
-  [true, undefined, 1],
-  [false, undefined, 5_001],
-  [undefined, false, 1],
-  [undefined, true, 5_001],
-] as const)(
-  "a gateway keeps its settlements until the owner has stored them (ping: %s, unstored: %s)",
-  async ([ping, hasUnstoredAcks, kept]) => {
-    const settlements = new UnstoredSettlements();
-    for (let sequence = 1; sequence <= 5_000; sequence++) settlements.add(sequence);
-    settlements.tick(
-      fake({
-        sessionId: 1,
-        request: async (verb: string) => (verb === "ping" ? ping : { hasUnstoredAcks }),
-      }),
-    );
-    settlements.add(5_001);
-    await nextTurn();
-    expect(settlements.report().acknowledged).toHaveLength(kept);
-  },
-);
+  [true, 1],
+  [false, 5_001],
+] as const)("a gateway keeps its settlements until the owner has stored them (%s)", async ([isStored, kept]) => {
+  const settlements = new UnstoredSettlements();
+  for (let sequence = 1; sequence <= 5_000; sequence++) settlements.add(sequence);
+  settlements.tick(
+    fake({
+      sessionId: 1,
+      request: async () => isStored,
+    }),
+  );
+  settlements.add(5_001);
+  await nextTurn();
+  expect(settlements.report().acknowledged).toHaveLength(kept);
+});
 
 describe("a handover", () => {
   it.for([

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StreamState } from "../../src/ports/jetstream.ts";
 import { type Keep, KeptHistory } from "../../src/retention/trim-pace.ts";
@@ -48,8 +48,8 @@ const steps = fc.array(
   { maxLength: 60 },
 );
 
-test("law: what was published within the time that is to be kept stays", () => {
-  fc.assert(
+test("law: what was published within the time that is to be kept stays", async () => {
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 3_000 }), (run, milliseconds) => {
       live({ milliseconds }, run, (left, all, now) => {
         const young = all.filter(({ at }) => now - at < milliseconds);
@@ -59,8 +59,8 @@ test("law: what was published within the time that is to be kept stays", () => {
   );
 });
 
-test("law: at least as many octets stay as are to be kept, if there were so many", () => {
-  fc.assert(
+test("law: at least as many octets stay as are to be kept, if there were so many", async () => {
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 500 }), (run, octets) => {
       live({ octets }, run, (left, all) => {
         const sum = (messages: readonly Message[]): number => messages.reduce((total, { size }) => total + size, 0);

@@ -1,5 +1,5 @@
 import { intersects } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   CONSUMER_COST_US,
@@ -21,8 +21,8 @@ const filter = fc
 
 const idle = Array.from({ length: 1_000 }, (_, at) => `amqp._.idle-${at}`);
 
-test("law: whatever the queues are, the purges remove every subject, none of them twice, and cost no more than one of all", () => {
-  fc.assert(
+test("law: whatever the queues are, the purges remove every subject, none of them twice, and cost no more than one of all", async () => {
+  await fc.assert(
     fc.property(subjects, fc.array(filter, { maxLength: 30 }), fc.nat(10_000), (present, consumers, reading) => {
       const purges = cheapestPurges(present, consumers, reading);
       for (const subject of present) expect(purges.filter((purge) => intersects(purge, subject))).toHaveLength(1);

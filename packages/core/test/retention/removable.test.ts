@@ -1,5 +1,5 @@
 import { intersects } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { ConsumerState } from "../../src/ports/jetstream.ts";
 import { type FirstWanted, type Removable, removable, removableLike, wantedBy } from "../../src/retention/removable.ts";
@@ -38,12 +38,12 @@ function expectNeededKept(plan: Removable[], messages: string[], later: string[]
 describe("the compaction of the middle of the stream", () => {
   const anything = fc.tuple(stream, wants, fc.integer({ min: 0, max: 31 }));
 
-  it("removes no needed message, even one that is published during its planning", () => {
+  it("removes no needed message, even one that is published during its planning", async () => {
     const branches = fc.array(
       subject.map((each): [string, number] => [`${each}.>`, 1]),
       { maxLength: 2 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anything, fc.array(subject), branches, ([messages, wanted, old], later, whole) => {
         const plan = removable(new Map([...counted(messages), ...whole]), wanted, messages.length, old);
         expectNeededKept(plan, messages, later, wanted);
@@ -51,14 +51,14 @@ describe("the compaction of the middle of the stream", () => {
     );
   });
 
-  it("is nothing that a queue has not been given, whose client holds it, or that was given back", () => {
+  it("is nothing that a queue has not been given, whose client holds it, or that was given back", async () => {
     const queue = fc.record({
       filters: fc.array(filter, { minLength: 1, maxLength: 2 }),
       delivered: fc.integer({ min: 0, max: 30 }),
       /** Of what was delivered, in its order. */
-      unsettled: fc.infiniteStream(fc.boolean()),
+      unsettled: fc.iterator(fc.boolean(), { minLength: Number.POSITIVE_INFINITY }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(stream, fc.array(queue, { maxLength: 4 }), fc.nat(31), (messages, queues, old) => {
         const owed = new Set<number>();
         const wanted: FirstWanted[] = [];
@@ -89,8 +89,8 @@ describe("the compaction of the middle of the stream", () => {
     );
   });
 
-  it("removes a subject's messages below the oldest one that a consumer needs, except for recent ones", () => {
-    fc.assert(
+  it("removes a subject's messages below the oldest one that a consumer needs, except for recent ones", async () => {
+    await fc.assert(
       fc.property(anything, ([messages, wanted, old]) => {
         const plan = removable(counted(messages), wanted, messages.length, old);
         for (const [place, each] of messages.entries()) {
@@ -103,8 +103,8 @@ describe("the compaction of the middle of the stream", () => {
     );
   });
 
-  it("names each subject once, and no more messages than there are", () => {
-    fc.assert(
+  it("names each subject once, and no more messages than there are", async () => {
+    await fc.assert(
       fc.property(anything, ([messages, wanted, old]) => {
         const plan = removable(counted(messages), wanted, messages.length, old);
         for (const each of messages) expect(plan.filter((purge) => intersects(purge.filter, each))).toHaveLength(1);
@@ -133,8 +133,8 @@ describe("the compaction of the middle of the stream", () => {
 });
 
 describe("the purges for keys with an id", () => {
-  it("remove no needed message, and none that is published later", () => {
-    fc.assert(
+  it("remove no needed message, and none that is published later", async () => {
+    await fc.assert(
       fc.property(stream, wants, fc.array(subject), (messages, wanted, later) => {
         const samples = messages.map((each, place) => ({ subject: each, sequence: place + 1, messages: 9_000 }));
         const plan = removableLike(samples, "a", wanted, messages.length);

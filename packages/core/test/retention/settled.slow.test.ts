@@ -1,7 +1,7 @@
 import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { ConsumerState, Held, PulledMessage, StoredMessage, TrimmedStream } from "../../src/ports/jetstream.ts";
 import type { Delivery } from "../../src/ports/message.ts";
@@ -193,8 +193,8 @@ describe("a message is needed", () => {
     isKnown: fc.boolean(),
   });
 
-  test("if any consumer was not given it, or has not settled it", () => {
-    fc.assert(
+  test("if any consumer was not given it, or has not settled it", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom(...subjects), { minLength: 1, maxLength: 20 }),
         fc.array(consumer, { maxLength: 4 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StreamState } from "../../src/ports/jetstream.ts";
 import { TrimPace } from "../../src/retention/trim-pace.ts";
@@ -115,9 +115,9 @@ test("a backlog of distinct keys adds one read each time that it doubles", () =>
   expect(reads).toEqual([2, 4, 8, 16, 32]);
 });
 
-test("law: under traffic trims take less than 0.5 % of the time, and reading the consumers less than 2 %", () => {
+test("law: under traffic trims take less than 0.5 % of the time, and reading the consumers less than 2 %", async () => {
   const costs = fc.record({ read: fc.integer({ min: 1, max: 5_000 }), trim: fc.integer({ min: 1, max: 5_000 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(costs, { minLength: 2, maxLength: 20 }), (rounds) => {
       const pace = new TrimPace();
       // A round that is slower than both its predecessor and a quarter of a second has waited for NATS, which is no
@@ -149,4 +149,17 @@ test("law: under traffic trims take less than 0.5 % of the time, and reading the
       }
     }),
   );
+});
+
+test("beside a trickle, the consumers are read again and again, because they may finish a backlog", () => {
+  const pace = new TrimPace();
+  pace.wasTrimmed(0, 1);
+  const readAt: number[] = [];
+  for (let second = 0; second <= 50; second++) {
+    pace.look(log(3_000 + 5 * second), second * 1_000);
+    if (!pace.mayRead(second * 1_000)) continue;
+    pace.wasRead(second * 1_000, 1);
+    readAt.push(second);
+  }
+  expect(readAt).toEqual([20, 40]);
 });

@@ -1,6 +1,6 @@
 import type { Binding, Queue } from "@amqp/topology";
 import { antichain, FilterIndex, isFault, toFilters } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ConsumerState } from "../../src/ports/jetstream.ts";
 import { wantedBy } from "../../src/retention/removable.ts";
@@ -50,8 +50,8 @@ function filtersOf(key: string): readonly string[] {
   return isFault(filters) ? [] : filters;
 }
 
-test("law: what the queue holds, or may come to hold, and is not settled, lies in a stretch that is wanted; what it never held does not", () => {
-  fc.assert(
+test("law: what the queue holds, or may come to hold, and is not settled, lies in a stretch that is wanted; what it never held does not", async () => {
+  await fc.assert(
     fc.property(bindings, state, (all, numbers) => {
       const topology = recorded(all);
       const ackFloor = Math.min(numbers.ackFloor, numbers.delivered);

@@ -63,16 +63,12 @@ it.for([
 ] as const)(
   "a virtual host with three connections on two gateways and a limit of %i admits another: %s",
   async ([maxConnections, isAdmitted]) => {
-    const items = [
-      { id: "self", connections: 1 },
-      { id: "other", connections: 2 },
-    ];
-    const context = { gateways: { self: "self" }, topology: { settings: () => ({ metadata: { maxConnections } }) } };
+    const context = { topology: { settings: () => ({ metadata: { maxConnections } }) } };
     const limit = new VirtualHostConnectionLimit(
       fake({
         context,
-        inspector: { gateways: async () => ({ items }) },
-        clients: { connected: () => [{}] },
+        inspector: { connectionsElsewhere: async () => 2 },
+        clients: { connectionCount: 1 },
       }),
     );
     await limit.countElsewhere();

@@ -1,6 +1,6 @@
 // Waiting dead letters share one NATS value with all other handovers.
 import type { Handover } from "@amqp/topology";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { countDeaths, deathsOf, withinSize } from "../../src/storage/handovers.ts";
 
@@ -16,7 +16,7 @@ function handoverOf(queue: string, steps: readonly number[]): Handover {
 }
 const many = handoverOf("orders", Array(18_000).fill(1));
 
-it("keeps 18,000 deaths, and fills the list that earlier releases read", () => {
+it("keeps 18,000 deaths, and fills the uncompressed list first", () => {
   const [stored] = withinSize([many], MAX_PAYLOAD) as [Handover];
   expect(JSON.stringify(deathsOf(stored))).toBe(JSON.stringify(many.deaths));
   expect(JSON.stringify({ ...stored, packedDeaths: undefined }).length).toBeGreaterThan(MAX_PAYLOAD / 2 - 50);
@@ -28,7 +28,7 @@ it("ignores a damaged pack, and the sequences that the stream has lost", () => {
   expect(deathsOf({ ...stored, packedDeaths: [[5, "damaged"]] })).toEqual(stored.deaths);
 });
 
-it("stays within its size and keeps each queue's first deaths, however often it is rewritten", () => {
+it("stays within its size and keeps each queue's first deaths, however often it is rewritten", async () => {
   const steps = fc.array(fc.integer({ min: 1, max: 100_000 }), { maxLength: 200, size: "max" });
   const property = fc.property(
     fc.array(steps, { maxLength: 4 }),
@@ -42,5 +42,5 @@ it("stays within its size and keeps each queue's first deaths, however often it 
         expect(deathsOf(each)).toEqual(originals[index]?.deaths?.slice(0, countDeaths(each)));
     },
   );
-  fc.assert(property, { seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1), numRuns: 40 });
+  await fc.assert(property, { seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1), numRuns: 40 });
 });

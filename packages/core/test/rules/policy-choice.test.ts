@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { effectiveOfQueue } from "../../src/policies/effective.ts";
 
@@ -21,8 +21,8 @@ const queues = fc.record({
   policy: fc.record({ maxLength: limit }, { requiredKeys: [] }),
 });
 
-it("takes the lowest limit of the argument and the two best policies, whatever applied before", () => {
-  fc.assert(
+it("takes the lowest limit of the argument and the two best policies, whatever applied before", async () => {
+  await fc.assert(
     fc.property(queues, settings, settings, (queue, earlier, current) => {
       const limits = Object.values(current).map(
         (all) =>

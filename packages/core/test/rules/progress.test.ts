@@ -1,13 +1,13 @@
 // The parts that end a wait by a fixed position, while other writers keep a shared level up.
 import { setImmediate as nextTurn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import type { PublishSink } from "../../src/ports/jetstream.ts";
 import { DeadLetterShare } from "../../src/ports/publishing/dead-letter-share.ts";
 import { PublishTurn } from "../../src/ports/publishing/publish-turn.ts";
 
 it("dead letters take half of the window and one more, and there is room when all are answered", async () => {
-  const property = fc.asyncProperty(fc.array(fc.nat(700), { maxLength: 60 }), fc.nat(), async (sizes, pick) => {
+  const property = fc.property(fc.array(fc.nat(700), { maxLength: 60 }), fc.nat(), async (sizes, pick) => {
     const share = new DeadLetterShare((_, bytes, part) => bytes >= 1_000 * part);
     const [published, inWindow] = [vi.fn(), new Map<PublishSink, number>()];
     const answerOne = (): void => {

@@ -1,5 +1,5 @@
 // Which consumer gets which message, and what a queue makes of the reports of gateways and of earlier owners.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Progress } from "../../src/queue/state/progress.ts";
 import { ReadyList } from "../../src/queue/state/ready-list.ts";
@@ -385,7 +385,7 @@ describe("pulls", () => {
   });
 });
 
-it("keeps ready messages sorted, whatever is added and removed", () => {
+it("keeps ready messages sorted, whatever is added and removed", async () => {
   const steps = fc.array(fc.tuple(fc.nat(600), fc.integer({ min: 1, max: 400 }), fc.boolean()), { maxLength: 30 });
   const property = fc.property(steps, (runs) => {
     const list = new ReadyList<{ sequence: number; bodyBytes: number }>();
@@ -401,7 +401,7 @@ it("keeps ready messages sorted, whatever is added and removed", () => {
     const listed = Array.from({ length: list.length }, (_, index) => list.at(index)?.sequence);
     expect([listed.join(), list.bytes]).toEqual([[...model].sort((a, b) => a - b).join(), 2 * model.size]);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 it("reads the head between early arrivals without sorting the list", () => {

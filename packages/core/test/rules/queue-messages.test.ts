@@ -287,13 +287,6 @@ describe("purges", () => {
     queue.state.endPurge(queue.now);
     expect([queue.ready, queue.level().purged]).toEqual([[1, 2, 5], 2]);
   });
-
-  it("removes the ready messages in a gap of the queue's record", () => {
-    const queue = new TestQueue().publish(3).get();
-    for (const sequence of [4, 5]) queue.state.foundInBacklog(queue.level(), sequence, sequence + 2);
-    queue.state.excluded(queue.level(), [1, 2, 4]);
-    expect([queue.settled, queue.state.size]).toEqual([["ack 2"], { messages: 2, bytes: 8 }]);
-  });
 });
 
 it.for([

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { formerTtlsAfter, MAX_FORMER_TTLS, type TtlHistory, ttlAt } from "../../src/policies/ttl-history.ts";
 
@@ -14,7 +14,7 @@ it.for([
   expect(formerTtlsAfter({ policy: { ttl: 2 }, formerTtls: [FIRST] }, next, above, end)).toEqual(expected);
 });
 
-it("stays bounded, is exact for the latest changes, and never shortens a time to live", () => {
+it("stays bounded, is exact for the latest changes, and never shortens a time to live", async () => {
   const step = fc.record({ published: fc.nat(4), trimmed: fc.nat(1), ttl: fc.option(fc.nat(9), { nil: undefined }) });
   const property = fc.property(fc.array(step, { maxLength: 150, size: "max" }), (steps) => {
     const messages: { sequence: number; ttl: number; changesSince: number }[] = [];
@@ -34,5 +34,5 @@ it("stays bounded, is exact for the latest changes, and never shortens a time to
     expect(wrong).toEqual([]);
     expect(queue.formerTtls?.length ?? 0).toBeLessThanOrEqual(MAX_FORMER_TTLS);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

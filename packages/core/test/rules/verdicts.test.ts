@@ -6,7 +6,7 @@ import { join, sep } from "node:path";
 import { fake } from "@amqp/harness/fake.ts";
 import type { Bucket } from "@amqp/topology";
 import { Lifetime } from "@amqp/util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { LeaseWatch } from "../../src/gateways/lease-watch.ts";
 import { ServingTime } from "../../src/gateways/serving-time.ts";
@@ -143,7 +143,7 @@ it("only a lease that has outlasted its own time to live is expired, by its revi
   expect(expire.mock.calls).toEqual([["leader", 1]]);
 });
 
-it("serving time never exceeds the confirmed time, and loses none of its total", () => {
+it("serving time never exceeds the confirmed time, and loses none of its total", async () => {
   const gaps = fc.array(fc.integer({ min: 0, max: 6_000 }), { minLength: 1, maxLength: 300, size: "max" });
   const property = fc.property(gaps, (gapsMs) => {
     const time = new ServingTime();
@@ -155,7 +155,7 @@ it("serving time never exceeds the confirmed time, and loses none of its total",
     const confirmedFrom = (index: number) => gapsMs.slice(index).reduce((sum, ms) => sum + Math.min(ms, 2_000), 0);
     return time.since(0) === confirmedFrom(0) && starts.every((at, index) => time.since(at) <= confirmedFrom(index));
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 it("only one file issues verdicts, and only the functions that demand one begin a deletion", () => {

@@ -2,12 +2,14 @@
  * The store of the embedded server across its runs: repaired after a power cut, protected by hard links while confirms
  * wait for the disk, and left without links after an orderly stop.
  */
+
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
+import { createStreamSync } from "./confirm-sync.ts";
 import { ConsumerStates } from "./consumer-states.ts";
 import { flushFolder, flushTree } from "./flush.ts";
 import { LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";
@@ -31,17 +33,22 @@ export class SyncedStore {
   readonly #streams: Map<string, StreamSync> = new Map();
   readonly #warnings: Set<string> = new Set();
   readonly #closing: AbortController = new AbortController();
+  readonly #syncStream: (stream: string) => Promise<void>;
+  readonly #consumers: ConsumerStates;
+  #savingConsumers: Promise<unknown> = Promise.resolve();
   #protecting: Promise<unknown> | undefined;
 
   constructor(dataDir: string, log: Logger) {
     this.#dataDir = dataDir;
     this.#log = log;
+    this.#syncStream = createStreamSync(dataDir, log);
+    this.#consumers = new ConsumerStates(dataDir);
   }
 
   /** Call this before nats-server starts. A killed process loses no cached data, so only a new cache needs a repair. */
   async recover(): Promise<void> {
     // The states are restored also after an orderly stop, which does not sync the latest states.
-    for (const folder of new ConsumerStates(this.#dataDir).restore()) {
+    for (const folder of this.#consumers.restore()) {
       const text = "the machine stopped before a queue's position was synced: it repeats its latest messages";
       this.#log.warn({ consumer: basename(folder) }, text);
     }
@@ -68,14 +75,20 @@ export class SyncedStore {
     writeFileSync(join(this.#dataDir, MARKER_FILE), identifyPageCache(this.#dataDir) ?? "", { flush: true });
     await Promise.all([this.#dataDir, dirname(this.#dataDir)].map((path) => flushFolder(path).catch(() => false)));
     await this.#eachStream((stream) => stream.syncMessages());
-    this.#protecting = Promise.all([this.#releaseLinks(), this.#saveConsumers()]);
+    this.#protecting = Promise.all([this.#releaseLinks(), this.#keepSavingConsumers()]);
+  }
+
+  /** Resolves when that stream is on the disk as it is now, or without a name all streams and consumers. */
+  async sync(stream?: string): Promise<void> {
+    if (stream !== undefined) await this.#syncStream(stream);
+    else await Promise.all([...listStreams(this.#dataDir).map(this.#syncStream), this.#saveConsumers()]);
   }
 
   /** Call this after nats-server has exited. Never rejects. */
   async close(): Promise<void> {
     if (this.#protecting === undefined) return;
     this.#closing.abort();
-    await this.#protecting;
+    await Promise.all([this.#protecting, this.#savingConsumers]);
     await this.#unlink().catch((err: unknown) => this.#log.warn({ err }, "the store was not synced at the stop"));
   }
 
@@ -88,16 +101,19 @@ export class SyncedStore {
     }
   }
 
-  async #saveConsumers(): Promise<void> {
+  async #keepSavingConsumers(): Promise<void> {
     const { signal } = this.#closing;
-    const states = new ConsumerStates(this.#dataDir);
-    while (await sleep(SAVE_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
-      await states
-        .save(signal)
-        .catch((error: unknown) =>
-          this.#warnOnce("the queues' positions cannot be saved, so a power cut can repeat old messages", error),
-        );
-    }
+    while (await sleep(SAVE_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) await this.#saveConsumers();
+  }
+
+  /** Saves one after the other. A full disk must not keep clients from creating the consumers that drain it. */
+  #saveConsumers(): Promise<unknown> {
+    this.#savingConsumers = this.#savingConsumers
+      .then(() => this.#consumers.save(this.#closing.signal))
+      .catch((error: unknown) =>
+        this.#warnOnce("the queues' positions cannot be saved, so a power cut can repeat old messages", error),
+      );
+    return this.#savingConsumers;
   }
 
   async #unlink(canLink: boolean = true): Promise<void> {

@@ -1,15 +1,7 @@
-/**
- * Finds a nats-server that is new enough, or fetches one: NATS_SERVER_BIN, PATH, an earlier fetch, the tested release's
- * archive, Homebrew, the system's own apt, in this order. Works from the repository and from an npm install alike; the
- * embedded server uses it, and the repository's scripts for its tests. Each failed attempt is recorded for the one
- * final error.
- */
-import { existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { BootError, compareVersions, makeFolder } from "@amqp/util";
 import { cacheFolder, thisMachine } from "../util/folders.ts";
-import { command } from "./command.ts";
 import { fetchFromApt } from "./debian.ts";
 import { fetchRelease, RELEASE } from "./release.ts";
 import { askVersion, OLDEST_EMBEDDED_VERSION, TESTED_VERSION } from "./version.ts";
@@ -36,11 +28,10 @@ export interface FindOptions {
    * The data folder, which keeps fetched servers if the cache cannot be created, as for a user without a home folder.
    */
   readonly dataDir?: string;
-  /**
-   * Ways to fetch one, each into an empty folder; by default the release archive, Homebrew and apt. The first also
-   * replaces an outdated download.
-   */
+  /** Ways to fetch one, each into an empty folder; by default the release archive and apt. */
   readonly fetchers?: readonly Fetcher[];
+  /** If an earlier download is outdated, the first fetcher tries again in the background, for the next search. */
+  readonly refreshes?: boolean;
 }
 
 /** A way to get a nats-server from elsewhere. Throws where it cannot, with the reason. */
@@ -55,7 +46,6 @@ export const FETCHERS: readonly Fetcher[] = [
     name: "release archive",
     fetch: (folder, tell) => fetchRelease(RELEASE, `${process.platform}-${process.arch}`, folder, tell),
   },
-  { name: "Homebrew", fetch: findInHomebrew },
   { name: "apt", fetch: fetchFromApt },
 ];
 
@@ -75,20 +65,21 @@ export async function findNatsServer(options: FindOptions = {}): Promise<FoundNa
   if (installed !== undefined) return installed;
   const cache = usableCache(options.cache ?? join(cacheFolder(thisMachine(env)), "nats-server"), options.dataDir);
   let found = await fromCache(cache, tried);
-  // The marker limits a machine without access to the release to one attempt for each tested version.
-  const markerOf = ({ version }: FoundNatsServer): string => join(cache, version, `instead-of-${TESTED_VERSION}`);
-  const isOutdated = ({ version }: FoundNatsServer): boolean => compareVersions(version, TESTED_VERSION) < 0;
-  if (found && fetchers[0] && isOutdated(found) && !existsSync(markerOf(found)))
-    found = (await fromFetch(fetchers[0], cache, tell, tried)) ?? found;
+  const [preferred] = fetchers;
+  if (found !== undefined) {
+    if (options.refreshes && preferred && isOutdated(found)) void fromFetch(preferred, cache, () => undefined, []);
+    return found;
+  }
   for (const fetcher of fetchers) found ??= await fromFetch(fetcher, cache, tell, tried);
-  if (found && isOutdated(found) && !existsSync(markerOf(found))) {
-    // Homebrew's binary stays in its place, so its version may have no folder yet.
-    await mkdir(join(cache, found.version), { recursive: true }).catch(() => undefined);
-    const reason = tried.find((attempt) => attempt.startsWith(`${fetchers[0]?.name}: `)) ?? "no source has it";
+  if (found && isOutdated(found)) {
+    const reason = tried.find((attempt) => attempt.startsWith(`${preferred?.name}: `)) ?? "no source has it";
     tell(`nats-server ${TESTED_VERSION} is not available (${reason}), so the gateway uses ${found.version} instead`);
-    await writeFile(markerOf(found), "").catch(() => undefined);
   }
   return found ?? fail(tried);
+}
+
+function isOutdated({ version }: FoundNatsServer): boolean {
+  return compareVersions(version, TESTED_VERSION) < 0;
 }
 
 function usableCache(cache: string, dataDir: string | undefined): string {
@@ -165,7 +156,6 @@ async function fromFetch(
 
 /** Moves a fetched binary into the cache atomically, since another process may be fetching too. */
 async function keep(binary: string, folder: string, cache: string, version: string): Promise<string> {
-  if (!binary.startsWith(folder)) return binary;
   const place = join(cache, version);
   const whole = join(folder, "whole");
   await mkdir(whole);
@@ -174,15 +164,6 @@ async function keep(binary: string, folder: string, cache: string, version: stri
     if (!("version" in (await askVersion(join(place, EXECUTABLE))))) throw error;
   });
   return join(place, EXECUTABLE);
-}
-
-/** Returns the binary that Homebrew has installed, without fetching or copying it. */
-async function findInHomebrew(): Promise<string> {
-  const prefix = (await command("brew", ["--prefix", "nats-server"])).trim();
-  const binary = join(prefix, "bin", "nats-server");
-  const asked = await askVersion(binary);
-  if ("unusable" in asked) throw new Error("nats-server is not installed (brew install nats-server)");
-  return binary;
 }
 
 function fail(tried: readonly string[]): never {

@@ -80,7 +80,7 @@ async function publishedChecksum(address: string, file: string): Promise<string>
 /** Node's own `fetch` ignores HTTPS_PROXY, HTTP_PROXY and NO_PROXY unless the whole process is started with a flag. */
 async function download(address: string): Promise<Buffer> {
   const { EnvHttpProxyAgent, fetch } = await import("undici");
-  const dispatcher = new EnvHttpProxyAgent();
+  const dispatcher = new EnvHttpProxyAgent({ proxyTunnel: true });
   try {
     const signal = AbortSignal.timeout(120_000);
     const response = await fetch(address, { dispatcher, signal }).catch((error: unknown) => {

@@ -2,11 +2,8 @@
 import { execFile } from "node:child_process";
 import { compareVersions, parseVersion } from "@amqp/util";
 
-/**
- * The oldest external nats-server that serves: consumers with several filters came with 2.10, and filters that overlap
- * in part deliver a message once from 2.12.5 on.
- */
-export const MINIMUM_VERSION = "2.12.5";
+/** The oldest external nats-server that serves: earlier ones can strand queues and scheduled messages. */
+export const MINIMUM_VERSION = "2.12.9";
 /** The oldest version to embed, which Debian ships: earlier ones have faults that strand messages or leak. */
 export const OLDEST_EMBEDDED_VERSION = "2.15.1";
 /** The version that is tested and downloaded. The boot warns of the faults of earlier ones. */

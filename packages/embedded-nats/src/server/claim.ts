@@ -2,8 +2,8 @@
  * The claim on a data folder: two nats-servers on one store destroy it, and nats-server does not lock its store.
  *
  * The gateway holds one lock. Its nats-server inherits a second one, because it outlives a killed gateway: the next
- * gateway stops it, and is refused if it cannot. The PID files name the holders, and keep out earlier releases, which
- * take no lock.
+ * gateway stops it, and is refused if it cannot. The PID files name the holders, and also protect a folder
+ * that cannot be locked.
  */
 
 import { closeSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -99,9 +99,9 @@ export function serverNameOf(folder: string): string {
   return `${SERVER_NAME}-${stats?.dev}-${stats?.ino}`;
 }
 
-/** Whether the server of that name runs on this folder. Earlier releases give every server the same name. */
+/** Whether the server of that name runs on this folder. */
 export function isServerOf(folder: string, name: string | undefined): boolean {
-  return name === serverNameOf(folder) || (name === SERVER_NAME && hasRunningGateway(folder));
+  return name === serverNameOf(folder);
 }
 
 async function lockForServer(folder: string): Promise<number> {

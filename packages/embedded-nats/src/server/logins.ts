@@ -1,4 +1,4 @@
-/** The keys that close the embedded server's port when the gateway has users. */
+/** The keys that close the embedded server's port when the gateway has logins or keys. */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ignoreLateErrors } from "@amqp/jetstream/internal";
@@ -12,8 +12,7 @@ const CONNECT_TIMEOUT_MS = 5_000;
 
 /** `seed` and `from` are both the path of the key's file. */
 export type EmbeddedLogin =
-  | { readonly kind: "none" }
-  | { readonly kind: "nkey"; readonly seed: string; readonly from: string };
+  { readonly kind: "none" } | { readonly kind: "nkey"; readonly seed: string; readonly from: string };
 
 /** The key that signs users' permissions. It is never stored. */
 export function createIssuerSeed(): string {

@@ -32,7 +32,7 @@ function sendBy(connection: NatsConnection): SendRequest {
 }
 
 /** The options of {@link clientRequests}. */
-export interface ClientRequestsOptions extends Pick<RequestsOptions, "repeat"> {
+export interface ClientRequestsOptions extends Pick<RequestsOptions, "repeat" | "prefix"> {
   readonly domain?: string | undefined;
   /** How long a request may take, milliseconds; 5,000 by default. */
   readonly timeout?: number;

@@ -51,8 +51,8 @@ export const Code = {
 } as const;
 
 /**
- * JetStream returned an error or did not answer. `timeout`: the outcome is unknown; read before going on. Replicas of
- * other versions know it by its `name`.
+ * JetStream returned an error or did not answer. `timeout`: the outcome is unknown; read before going on. Other
+ * gateways know it by its `name`.
  */
 export class JetStreamError extends Error implements JetStreamFailure {
   override readonly name: string;

@@ -32,6 +32,8 @@ interface ApiReply extends StreamLeadership {
 /** The timeouts of {@link Requests}. */
 export interface RequestsOptions {
   readonly domain: string | undefined;
+  /** Replaces the domain's prefix, to reach another JetStream than the program's own. Its clock is not followed. */
+  readonly prefix?: string | undefined;
   /** The timeout of writes in milliseconds, which is shorter than the lease. */
   readonly writeTimeout: number;
   /** The time in milliseconds for which a read is repeated. */
@@ -75,7 +77,7 @@ export class Requests {
   constructor(connection: RequestConnection, options: RequestsOptions) {
     this.connection = connection;
     this.#options = options;
-    this.#prefix = apiPrefix(options.domain);
+    this.#prefix = options.prefix ?? apiPrefix(options.domain);
   }
 
   /** The subject of an API request, for callers that publish to it (pulls). */
@@ -235,7 +237,7 @@ export class Requests {
     try {
       const parsed = JSON.parse(reply) as ApiReply;
       // A stream's leader also stamps its messages.
-      if (verb.startsWith("STREAM.")) heardNatsTime(parsed, sentAt);
+      if (verb.startsWith("STREAM.") && this.#options.prefix === undefined) heardNatsTime(parsed, sentAt);
       // A single server names itself as the leader of its streams, but not of its consumers.
       if (parsed.cluster !== undefined)
         this.#isClustered ||= verb.startsWith("CONSUMER.") || "replicas" in parsed.cluster;

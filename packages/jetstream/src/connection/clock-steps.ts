@@ -1,5 +1,5 @@
 /**
- * The NATS client (3.4.0) spaces its attempts to connect by the wall clock. After that clock has been set back, it does
+ * The NATS client (3.5.0) spaces its attempts to connect by the wall clock. After that clock has been set back, it does
  * not reconnect until the clock has reached the time of its last attempt again.
  */
 import type { NatsConnection } from "@nats-io/nats-core";

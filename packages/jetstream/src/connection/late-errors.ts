@@ -1,5 +1,5 @@
 /**
- * The NATS client (3.4.0) removes all listeners from a socket that it closes. If a write has just failed, because the
+ * The NATS client (3.5.0) removes all listeners from a socket that it closes. If a write has just failed, because the
  * server has closed first, Node.js reports that error a tick later, finds no listener and ends the process.
  */
 import type { EventEmitter } from "node:events";

@@ -15,6 +15,8 @@ const MAX_RESERVE_BYTES: number = 256 * MIB;
 /** The server rewrites blocks of up to 8 MiB to remove messages. */
 export const MIN_DISK_RESERVE_BYTES: number = 32 * MIB;
 
+export const DISK_LIMIT = "free disk space";
+
 /** Sizes in bytes of one replica. A limit that does not exist or is unknown is infinite. */
 export interface Usage {
   readonly streamBytes: number;
@@ -67,7 +69,7 @@ export function roomOf(usage: Usage): Room {
       accountLimit * SHARED_RESERVE_RATIO,
       DEAD_LETTER_RATIO,
     ),
-    below("free disk space", diskFree, diskReserve, DEAD_LETTER_RATIO),
+    below(DISK_LIMIT, diskFree, diskReserve, DEAD_LETTER_RATIO),
     { ...below("max_bytes", quotaBytes - streamBytes, 0, 0), reserveBytes: quotaReserve },
   ];
   const nearest = rooms.reduce((least, room) => (room.clientBytes < least.clientBytes ? room : least));

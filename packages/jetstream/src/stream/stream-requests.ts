@@ -138,6 +138,12 @@ export class StreamRequests {
     });
   }
 
+  /** The number of stored subjects that match the filter. With this offset, NATS does not list them. */
+  async countSubjects(filter: string): Promise<number> {
+    const request = { subjects_filter: filter, offset: 2 ** 31 - 1 };
+    return (await this.requests.read<{ total?: number }>(`STREAM.INFO.${this.name}`, request)).total ?? 0;
+  }
+
   /** One message with its header block; undefined if there is none. */
   async get(query: MessageQuery): Promise<(StoredMessage & { readonly head: Buffer }) | undefined> {
     const found = await this.requests.readMessage(this.name, query);
@@ -196,6 +202,11 @@ export class StreamRequests {
   /** Creates the stream with exactly these settings. A `Provisioner` also checks and updates an existing one. */
   async create(settings: StreamSettings): Promise<void> {
     await this.requests.write(`STREAM.CREATE.${this.name}`, { ...settings, name: this.name });
+  }
+
+  /** Replaces the stream's settings. */
+  async update(settings: StreamSettings): Promise<void> {
+    await this.requests.toStreamApi()(`STREAM.UPDATE.${this.name}`, settings);
   }
 
   /** Deletes the stream, if it exists. */

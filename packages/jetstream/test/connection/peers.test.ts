@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Reachability } from "../../src/connection/peers.ts";
 
@@ -9,11 +9,11 @@ function rounds(reachability: Reachability, count: number, answering: readonly s
   }
 }
 
-it("both sides of a partition find the minority cut off, after three silent rounds", () => {
+it("both sides of a partition find the minority cut off, after three silent rounds", async () => {
   const clusters = fc
     .constantFrom(3, 5, 7)
     .chain((size) => fc.tuple(fc.constant(size), fc.integer({ min: 1, max: size >> 1 })));
-  fc.assert(
+  await fc.assert(
     fc.property(clusters, fc.boolean(), ([size, cut], observesMinority) => {
       const all = Array.from({ length: size }, (_, n) => `n${n}`);
       const side = observesMinority ? all.slice(0, cut) : all.slice(cut);

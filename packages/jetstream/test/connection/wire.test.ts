@@ -6,7 +6,7 @@ import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/s
 import { until } from "@amqp/harness/patience.ts";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { sharedBy } from "../../src/connection/connection.ts";
 import { readHeader, readStatus } from "../../src/connection/frame.ts";
@@ -67,8 +67,8 @@ function digest(octets: Uint8Array): string {
 }
 
 describe("the splitter", () => {
-  it("law: any partition yields the same messages and remaining bytes, in order", () => {
-    fc.assert(
+  it("law: any partition yields the same messages and remaining bytes, in order", async () => {
+    await fc.assert(
       fc.property(
         stream,
         fc.array(fc.integer({ min: 1, max: 4_000 }), { minLength: 1, maxLength: 20 }),

@@ -47,25 +47,29 @@ export function describing(
           number: session.channel,
           globalPrefetch: 0,
           prefetch: 0,
-          unacked: consuming.reduce((all, { link }) => all + link.unsettled, 0),
+          // The receivers of Service Bus have no queue, but hold messages too.
+          unacked: session.links.reduce((all, link) => all + (link.role ? 0 : link.unsettled), 0),
           confirms: true,
+          transactional: false,
           unconfirmed: session.links.reduce((all, link) => all + (link.role ? link.unsettled : 0), 0),
           consumers: consuming.length,
           flow: readFlow(flowOf(traffic, session)),
         };
       }),
-    consumers: () =>
+    consumers: (only) =>
       engine.sessions.flatMap((session) =>
-        consumersOf(session).map(({ link, queue }) => ({
-          channel: session.channel,
-          tag: link.name,
-          queue,
-          acknowledge: !link.presettled,
-          exclusive: false,
-          prefetch: link.credit,
-          unacked: link.unsettled,
-          activity: link.context instanceof Consumer ? link.context.activity : undefined,
-        })),
+        consumersOf(session)
+          .filter(({ queue }) => (only ?? queue) === queue)
+          .map(({ link, queue }) => ({
+            channel: session.channel,
+            tag: link.name,
+            queue,
+            acknowledge: !link.presettled,
+            exclusive: false,
+            prefetch: link.credit,
+            unacked: link.unsettled,
+            activity: link.context instanceof Consumer ? link.context.activity : undefined,
+          })),
       ),
   };
 }

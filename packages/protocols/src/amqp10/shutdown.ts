@@ -36,9 +36,11 @@ export async function settle(
   connection.endCredit();
   nodes?.stop?.();
   const areFinished = (): boolean => engine.closed || !hasJobs(engine, nodes);
-  // Such a sender must not outstay its receiver, whose next jobs would begin their transactions here.
+  // The address's other connections wait for these jobs, even if this one does not wait for theirs.
+  const together = awaitJobs({ remote, hasConsumers, areFinished });
   if (nodes?.stopsAlone === true) await awaitJobs({ hasConsumers: true, areFinished });
-  else await awaitJobs({ remote, hasConsumers, areFinished });
+  // The other gateways may have begun to stop meanwhile.
+  if (nodes?.stopsAlone !== true) await together;
   engine.stopReserving();
   nodes?.leave?.();
   // Microsoft's SDKs end a link's session after the link, and the SDK for JavaScript waits a minute if the connection's

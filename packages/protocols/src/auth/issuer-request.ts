@@ -2,10 +2,11 @@
  * Sends requests to a token issuer or a trust store. Unlike `fetch`, it can trust the server's own CA. It follows no
  * redirect.
  */
-import { readFile } from "node:fs/promises";
+
 import type { IncomingMessage } from "node:http";
 import type { RequestOptions } from "node:https";
 import { checkServerIdentity, getCACertificates } from "node:tls";
+import { readText } from "@amqp/core/ports";
 import { isWithinDepth } from "@amqp/util";
 
 const MAX_DOCUMENT_BYTES = 1024 * 1024;
@@ -54,12 +55,12 @@ async function send(
   accept: string,
   form?: URLSearchParams,
 ): Promise<Reply> {
-  const ca = caFile && (await readFile(caFile, "utf8"));
+  const ca = caFile && (await readText(caFile));
   const options: RequestOptions = {
     method: form ? "POST" : "GET",
     signal,
     ca,
-    ...(own && { cert: await readFile(own.certFile), key: await readFile(own.keyFile), passphrase: own.passphrase }),
+    ...(own && { cert: await readText(own.certFile), key: await readText(own.keyFile), passphrase: own.passphrase }),
     headers: {
       accept,
       ...(form && { "content-type": "application/x-www-form-urlencoded" }),

@@ -2,8 +2,10 @@
  * An issuer's public keys: a JSON Web Key Set from a URL or a file. It is reloaded when it is old, or when a token
  * names an unknown key (rotation).
  */
-import { readFile, stat } from "node:fs/promises";
+
+import { stat } from "node:fs/promises";
 import type { Log } from "@amqp/core/ports";
+import { readText } from "@amqp/core/ports";
 import type { JSONWebKeySet, JWTVerifyGetKey } from "jose";
 import { type IssuerTrust, requestJson } from "./issuer-request.ts";
 
@@ -62,7 +64,7 @@ async function remoteKeys(source: string, options: KeysOptions): Promise<JWTVeri
     throw new Error("the key set's URL must not contain a login: correct AMQP_JWT_JWKS");
   }
   if (caFile !== undefined)
-    await readFile(caFile).catch((error: unknown) =>
+    await readText(caFile).catch((error: unknown) =>
       Promise.reject(unreadable(source, error, "correct the path of its CA")),
     );
   const { createLocalJWKSet, errors } = await import("jose");
@@ -118,7 +120,7 @@ async function fileKeys(
   { log, cooldown = FILE_POLL_INTERVAL_MS }: KeysOptions,
 ): Promise<JWTVerifyGetKey> {
   const { createLocalJWKSet } = await import("jose");
-  const read = async (): Promise<JWTVerifyGetKey> => createLocalJWKSet(JSON.parse(await readFile(path, "utf8")));
+  const read = async (): Promise<JWTVerifyGetKey> => createLocalJWKSet(JSON.parse(await readText(path)));
   const fileVersion = async (): Promise<string> => {
     const { mtimeMs, size, ino } = await stat(path);
     return `${mtimeMs} ${size} ${ino}`;

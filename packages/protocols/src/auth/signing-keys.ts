@@ -2,8 +2,9 @@
  * The signing keys that the operator has configured, by their ids. A token with an HMAC signature is checked only
  * against a shared secret among them: never against a public key, and never against a key that an issuer serves.
  */
+
 import { createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import { readText } from "@amqp/core/ports";
 import type { JWTVerifyGetKey } from "jose";
 import { unreadable } from "./jwks.ts";
 
@@ -47,7 +48,7 @@ export async function withSigningKeys(
 
 async function fromFile(path: string): Promise<KeyObject> {
   try {
-    return createPublicKey(await readFile(path, "utf8"));
+    return createPublicKey(await readText(path));
   } catch (error) {
     throw unreadable(path, error, "name a PEM file with a public key or a certificate");
   }

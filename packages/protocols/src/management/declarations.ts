@@ -30,7 +30,7 @@ export interface ExchangeDeclaration {
 }
 
 /** The fields of a queue declaration. An absent field has the default of AMQP. */
-export interface QueueDeclaration {
+export interface QueueDeclaration extends Pick<QueueSpec, "nameSuffix"> {
   readonly durable?: boolean;
   /** Whether the queue is deleted when the {@link Management} is closed. */
   readonly exclusive?: boolean;
@@ -85,7 +85,7 @@ export function toQueueSpec(name: string, declaration: QueueDeclaration, rules: 
   const declared = queueSpec(queue, toTable(declaration.arguments), rules);
   if (isRefusal(declared)) return declared;
   const applied = queueSpec(queue, toTable({ ...declaration.arguments, ...declaration.policy }), rules);
-  return isRefusal(applied) ? applied : { ...declared, policy: applied.policy };
+  return isRefusal(applied) ? applied : { ...declared, policy: applied.policy, nameSuffix: declaration.nameSuffix };
 }
 
 export function toBindingSpec({ exchange, queue, key = "", arguments: args }: BindingDeclaration): BindingSpec {

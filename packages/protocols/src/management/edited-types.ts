@@ -1,6 +1,6 @@
 /**
  * Restores the types of an edited header at any depth. An edit is JSON, which has fewer types than the message: a value
- * that is as it was shown stays as it is, and a changed number takes the type of the one that it replaces, if it fits.
+ * that is as it was shown stays as it is, and a changed one takes the type of the one that it replaces, if it fits.
  */
 import type { FieldValue } from "@amqp/codec";
 import {
@@ -48,11 +48,16 @@ export function valueLike(replaced: Value | undefined, value: Value): Value {
   const wanted = toTyped(value);
   if (old.type === "described") return { ...old, value: valueLike(old.value, value) };
   if (old.type === "ulong" && wanted.type === "long" && wanted.value >= 0n) return typed("ulong", wanted.value);
+  // 0-9-1 has no integer from 2^63, so such a one was converted to its digits.
+  if (old.type === "ulong" && old.value >= 2n ** 63n && typeof value === "string" && isUlong(value))
+    return typed("ulong", BigInt(value));
   if (old.type === "map" && wanted.type === "map") return typed("map", entriesLike(old.value, wanted.value));
   if (old.type === "list" && wanted.type === "list") return itemsLike(old.value, wanted.value);
   if (old.type === "array" && wanted.type === "list") return toArray(itemsLike(elements(old.value), wanted.value));
   return value;
 }
+
+const isUlong = (text: string): boolean => /^\d{1,20}$/.test(text) && BigInt(text) < 2n ** 64n;
 
 /** An entry whose key is no text was not shown, so the edit cannot have removed it. */
 function entriesLike(replaced: Entries, entries: Entries): Entries {

@@ -30,6 +30,8 @@ export function propertiesFromJson({ headers, timestamp, ...others }: JsonObject
     if (value !== undefined && typeof value !== expected) throw new RangeError(`${name} must be a ${expected}`);
     return [property, value];
   });
+  if (timestamp !== undefined && !Number.isInteger(Number(timestamp)))
+    throw new RangeError("timestamp must be a whole number of seconds");
   return encodeProperties({
     ...Object.fromEntries(named),
     headers: headers === undefined ? undefined : restoreTypes(headers as JsonObject, typedHeaders),

@@ -52,8 +52,9 @@ const INTEGER_BITS: Partial<Record<FieldType, number>> = {
   timestamp: 64,
 };
 
-/** A number in the type of the value that it replaces, which typed clients cast to. Undefined if it does not fit. */
+/** A value in the type of the one that it replaces, which typed clients cast to. Undefined if it does not fit. */
 export function inTypeOf(replaced: FieldValue | undefined, value: unknown): FieldValue | undefined {
+  if (replaced !== undefined && typeof value === "string") return textInTypeOf(replaced, value);
   if (replaced === undefined || typeof value !== "number") return undefined;
   const { type } = replaced;
   if (type === "double" || type === "float") return { type, value };
@@ -62,11 +63,25 @@ export function inTypeOf(replaced: FieldValue | undefined, value: unknown): Fiel
     const unscaled = Number(`${whole}${fraction}`);
     return unscaled < 2 ** 32 ? { type, value: { scale: fraction.length, unscaled } } : undefined;
   }
+  return Number.isSafeInteger(value) ? integerInTypeOf(replaced, BigInt(value)) : undefined;
+}
+
+/** JSON shows bytes as base64, and an integer that it would round as its digits. */
+function textInTypeOf(replaced: FieldValue, text: string): FieldValue | undefined {
+  const { type, value } = replaced;
+  if (value instanceof Uint8Array) {
+    const bytes = Buffer.from(text, "base64");
+    return bytes.toString("base64") === text ? ({ type, value: bytes } as FieldValue) : undefined;
+  }
+  const isShownAsText = typeof value === "bigint" && !Number.isSafeInteger(Number(value));
+  return isShownAsText && /^-?\d{1,20}$/.test(text) ? integerInTypeOf(replaced, BigInt(text)) : undefined;
+}
+
+function integerInTypeOf({ type, value }: FieldValue, integer: bigint): FieldValue | undefined {
   const bits = INTEGER_BITS[type];
-  if (bits === undefined || !Number.isSafeInteger(value)) return undefined;
-  const integer = BigInt(value);
+  if (bits === undefined) return undefined;
   if ((bits < 0 ? BigInt.asIntN(-bits, integer) : BigInt.asUintN(bits, integer)) !== integer) return undefined;
-  return { type, value: typeof replaced.value === "bigint" ? integer : value } as FieldValue;
+  return { type, value: typeof value === "bigint" ? integer : Number(integer) } as FieldValue;
 }
 
 /** The changes to each section of an AMQP 1.0 message. */

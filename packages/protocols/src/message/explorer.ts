@@ -1,6 +1,7 @@
 /**
  * The port for browsing and moving the messages of a queue, and what its AMQP and Service Bus implementations share.
  */
+import { hasText } from "./body-search.ts";
 import type { MessageEdit } from "./edit.ts";
 import type { JsonObject } from "./json.ts";
 
@@ -45,7 +46,7 @@ export interface MessageSelection {
   readonly correlationId?: string | undefined;
   /** `name` for any value, or `name=value`. A value that is no string is compared as JSON. */
   readonly header?: string | undefined;
-  /** The body contains this text, in UTF-8. */
+  /** The body contains this text: in UTF-8, decoded, or as indented JSON. */
   readonly text?: string | undefined;
   /** The state to select, which only Service Bus has. */
   readonly state?: string | undefined;
@@ -70,6 +71,8 @@ export interface MoveProgress {
   readonly passed?: number;
   /** Selected messages that stay in the queue, by cause. They are not part of `total`. */
   readonly skipped: readonly { readonly cause: string; readonly count: number }[];
+  /** In the result: the named sequences that the move has not found in the queue, if any. */
+  readonly missing?: readonly number[];
 }
 
 /** Follows a move, and stops it between two batches. */
@@ -113,7 +116,7 @@ export function isSelected(message: BrowsedMessage, selection: MessageSelection)
     (messageId === undefined || messageId === message.properties.message_id) &&
     (correlationId === undefined || correlationId === message.properties.correlation_id) &&
     (header === undefined || hasHeader(message, header)) &&
-    (text === undefined || hasText(message, text))
+    (text === undefined || hasText(message.body, text))
   );
 }
 
@@ -130,10 +133,6 @@ function hasHeader({ properties }: BrowsedMessage, wanted: string): boolean {
       wanted.startsWith(name) &&
       (wanted === name || wanted === `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`),
   );
-}
-
-function hasText({ body }: BrowsedMessage, text: string): boolean {
-  return Buffer.from(body.buffer, body.byteOffset, body.length).includes(text);
 }
 
 const MAX_PAGE_BYTES: number = 32 * 1024 * 1024;
@@ -257,15 +256,32 @@ export class MoveTally {
   passed: number = 0;
   readonly #options: MoveOptions;
   readonly #skipped: Map<string, number> = new Map();
+  readonly #unseen: Set<number>;
+  /** The total at which the search for messages ends. */
+  #count: number | undefined;
   #reportedAt: number = performance.now();
 
-  constructor(options: MoveOptions) {
+  constructor({ sequences, count }: MessageSelection, options: MoveOptions) {
     this.#options = options;
+    this.#count = count;
+    this.#unseen = new Set(sequences);
+  }
+
+  /** Notes that the queue has this message. */
+  see(sequence: number): void {
+    this.#unseen.delete(sequence);
   }
 
   skip(cause: string): void {
     const key = this.#skipped.has(cause) || this.#skipped.size < MAX_SKIP_CAUSES ? cause : "other causes";
     this.#skipped.set(key, (this.#skipped.get(key) ?? 0) + 1);
+  }
+
+  /** Skips a message that is already part of the total. */
+  skipCounted(cause: string): void {
+    this.total--;
+    if (this.#count !== undefined) this.#count--;
+    this.skip(cause);
   }
 
   /** Reports the progress from time to time. False once the caller has stopped the move. */
@@ -279,7 +295,9 @@ export class MoveTally {
 
   finish(): MoveProgress {
     this.phase = "done";
-    return this.#progress;
+    // A move that ends early has not looked at every message.
+    const isEarly = this.#options.signal?.aborted === true || this.total === this.#count;
+    return { ...this.#progress, ...(!isEarly && this.#unseen.size > 0 && { missing: [...this.#unseen] }) };
   }
 
   /** Says how far the move came before it failed. */

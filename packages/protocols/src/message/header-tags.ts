@@ -35,7 +35,7 @@ function rewrite(
 ): Uint8Array | undefined {
   let copy = earlier;
   const end = start + LENGTH_BYTES + lengthAt(bytes, start);
-  for (let at = start + LENGTH_BYTES; at < end; ) {
+  for (let at = start + LENGTH_BYTES; at < end;) {
     if (container === TABLE) at += 1 + (bytes[at] ?? 0);
     const tag = bytes[at++] ?? 0;
     if (tag === TABLE || tag === ARRAY) copy = rewrite(bytes, at, tag, copy);

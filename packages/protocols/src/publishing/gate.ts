@@ -10,8 +10,10 @@ import {
   type Client,
   checkSize,
   checkUserId,
+  DEATH_RESERVE_BYTES,
   type Flow,
   isRefusal,
+  type MessageContent,
   type MessageFormat,
   type PublishOutcome,
   type PublishSink,
@@ -32,7 +34,8 @@ import { type RoutingHeaders, readRoutingHeaders } from "./routing-headers.ts";
  * source.
  */
 interface Rules {
-  readonly appliesPortLimit: boolean;
+  /** Only a new message obeys the port's size limit, and leaves room for `x-death`. Others may be dead letters. */
+  readonly isNew: boolean;
   /** Whether the user id and the expiration are checked. */
   readonly checksProperties: boolean;
   /**
@@ -48,10 +51,10 @@ interface Rules {
  * an edit.
  */
 const RULES: Readonly<Record<PublishSource, Rules>> = {
-  client: { appliesPortLimit: true, checksProperties: true, furtherKeys: "all", isCounted: true },
-  shovel: { appliesPortLimit: false, checksProperties: true, furtherKeys: "usable", isCounted: true },
-  migration: { appliesPortLimit: false, checksProperties: true, furtherKeys: "none", isCounted: false },
-  move: { appliesPortLimit: false, checksProperties: false, furtherKeys: "none", isCounted: false },
+  client: { isNew: true, checksProperties: true, furtherKeys: "all", isCounted: true },
+  shovel: { isNew: false, checksProperties: true, furtherKeys: "usable", isCounted: true },
+  migration: { isNew: false, checksProperties: true, furtherKeys: "none", isCounted: false },
+  move: { isNew: false, checksProperties: false, furtherKeys: "none", isCounted: false },
 };
 
 export type PublishSource = "client" | "shovel" | "migration" | "move";
@@ -101,7 +104,7 @@ export class PublishGate {
     this.#virtualHost = virtualHost;
     this.#client = client;
     this.#user = user;
-    this.#maxBodyBytes = (this.#rules.appliesPortLimit ? maxBodyBytes : undefined) ?? Number.POSITIVE_INFINITY;
+    this.#maxBodyBytes = (this.#rules.isNew ? maxBodyBytes : undefined) ?? Number.POSITIVE_INFINITY;
     this.#traffic = traffic ?? client.traffic;
     this.#flow = flow;
   }
@@ -146,7 +149,7 @@ export class PublishGate {
   checkSize(propertiesBytes: number, bodyBytes: number): Refusal | undefined {
     return bodyBytes > this.#maxBodyBytes
       ? refuse("message-too-large", { wanted: `${bodyBytes}`, present: `${this.#maxBodyBytes}` })
-      : checkSize(this.#virtualHost, propertiesBytes, bodyBytes);
+      : checkSize(this.#virtualHost, propertiesBytes, bodyBytes, this.#rules.isNew ? DEATH_RESERVE_BYTES : 0);
   }
 
   checkUserId(userId: string): Refusal | undefined {
@@ -185,7 +188,7 @@ export class PublishGate {
     tag: number,
     format?: MessageFormat,
   ): void {
-    this.count(fate, route, properties, format);
+    this.count(fate, { route, properties, body, format });
     this.#virtualHost.publish(route, properties, body, sink, tag, format);
   }
 
@@ -196,25 +199,25 @@ export class PublishGate {
     sink: PublishSink,
     tag: number,
   ): void {
-    this.count(fate, message.route, message.properties, message.format);
+    this.count(fate, message);
     store(this.#virtualHost, message, sink, tag);
   }
 
   /** Returns the checked message for a transaction. It is counted when the transaction is stored. */
   forCommit(message: RoutedMessage): RoutedMessage {
-    const { route, properties, format } = message;
-    return { ...message, committed: (fate) => this.count(fate, route, properties, format) };
+    return { ...message, committed: (fate) => this.count(fate, message) };
   }
 
   /**
    * Counts a message for its exchange, channel and client. A front end calls it only for a message that it does not
    * store.
    */
-  count(fate: Fate, route: Route, properties: Uint8Array, format?: MessageFormat): void {
+  count(fate: Fate, message: MessageContent & Pick<RoutedMessage, "route" | "others">): void {
     if (!this.#rules.isCounted) return;
+    const { route, others, properties, format } = message;
     const client = this.#client;
     const traffic = this.#traffic;
-    client.countPublish(route);
+    client.countPublish(route, fate === "routed" ? this.#virtualHost.countQueues(route, message, others) : 0);
     this.#flow?.published.add();
     traffic.received++;
     if (fate === "routed") traffic.routed++;

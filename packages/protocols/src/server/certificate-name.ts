@@ -6,8 +6,7 @@ import type { X509Certificate } from "node:crypto";
  * 0.
  */
 export type CertificateLogin =
-  | { readonly from: "subject" | "common-name" }
-  | { readonly from: "dns" | "email" | "uri"; readonly index: number };
+  { readonly from: "subject" | "common-name" } | { readonly from: "dns" | "email" | "uri"; readonly index: number };
 
 /** The attributes that RabbitMQ names, in OpenSSL's words. It writes the others as numbers. */
 const NAMED =
@@ -23,7 +22,7 @@ const ALTERNATIVE_NAME = /(?:^|, )([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
 export function namesIn(certificate: X509Certificate, login: CertificateLogin): readonly string[] {
   if (login.from !== "subject") return [nameIn(certificate, login) ?? []].flat();
   const names = [
-    // Earlier releases kept OpenSSL's words and characters.
+    // A stored user's name may have OpenSSL's words and characters.
     spell(certificate.subject, (type, value) => `${type}=${value}`),
     // Older versions of RabbitMQ name the street too.
     distinguishedName(certificate, "subject", [...NAMED, "STREET"]),

@@ -59,13 +59,17 @@ export interface ListenOptions {
   readonly tls?: TlsOptions;
   /** Beside `tls`: clients that begin no handshake are served without it. */
   readonly tlsOptional?: boolean;
-  /** The protocols that this port serves beside AMQP, with TLS and without. */
-  readonly protocols?: readonly SharedProtocol[];
   /**
    * Load balancers whose connections begin with a header of the PROXY protocol, which names the client: addresses, or
    * networks such as `10.0.0.0/8`.
    */
   readonly trustedProxies?: readonly string[];
+}
+
+/** A port that AMQP shares with other protocols. */
+export interface SharedListenOptions extends ListenOptions {
+  /** The protocols that this port serves beside AMQP, with TLS and without. */
+  readonly protocols?: readonly SharedProtocol[];
 }
 
 /** An open port. */
@@ -113,7 +117,7 @@ export class Server {
    * Opens a port. Rejects with the system's error where it cannot be opened (`EADDRINUSE`, …), with a CertificateError
    * where the certificate cannot be used, with a RangeError where a proxy has no address.
    */
-  async listen(options: ListenOptions): Promise<Listening> {
+  async listen(options: SharedListenOptions): Promise<Listening> {
     const serviceBusChannelMax = options.limits?.channelMax ?? DEFAULT_LIMITS.serviceBusChannelMax;
     const limits = { ...DEFAULT_LIMITS, serviceBusChannelMax, ...options.limits };
     this.#rateLimiter ??= new LoginRateLimiter(limits.loginDelay);
@@ -206,7 +210,7 @@ class Port implements Listening, FrontEnd {
 
   /** @throws CertificateError, RangeError */
   constructor(
-    { host, port, tls, tlsOptional = false, limits, trustedProxies = [] }: ListenOptions,
+    { host, port, tls, tlsOptional = false, limits, trustedProxies = [] }: SharedListenOptions,
     connections: Connections,
     { authenticator, log }: ServerOptions,
     { forget, awaitJobs }: { forget(): void; awaitJobs(): AwaitJobs },

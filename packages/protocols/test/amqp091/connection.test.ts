@@ -1,6 +1,6 @@
 // A connection and any octets: every partition of a handshake, garbage before and after it, limits.
 import { encodeProperties, FrameType, frame, fromPlain, methodFrame } from "@amqp/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { HANDSHAKE, HEADER, handshakeTo, Peer, quietVerbs } from "./rig.ts";
 
@@ -62,7 +62,7 @@ describe("the handshake", () => {
       await peer.close();
     }
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.nat(), { maxLength: 40 }), async (places) => {
+      fc.property(fc.array(fc.nat(), { maxLength: 40 }), async (places) => {
         const peer = await converse(split(whole, places));
         expect(peer.octets.equals(first.octets)).toBe(true);
         await peer.close();
@@ -176,7 +176,7 @@ describe("any octets", () => {
       Buffer.concat([HANDSHAKE, methodFrame(1, "channel.open", {})]),
     ];
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...prefixes), fc.array(bytes, { maxLength: 5 }), async (prefix, garbage) => {
+      fc.property(fc.constantFrom(...prefixes), fc.array(bytes, { maxLength: 5 }), async (prefix, garbage) => {
         const peer = await converse([
           ...(prefix.length > 0 ? [prefix] : []),
           ...garbage.map((one) => Buffer.from(one)),
@@ -209,7 +209,7 @@ describe("any octets", () => {
       { maxLength: 20 },
     );
     await fc.assert(
-      fc.asyncProperty(frames, async (sent) => {
+      fc.property(frames, async (sent) => {
         const open = Buffer.concat([HANDSHAKE, methodFrame(1, "channel.open", {})]);
         const peer = await converse([open, ...sent.map(([type, channel, payload]) => frame(type, channel, payload))]);
         expect(peer.errors).toEqual([]);

@@ -27,7 +27,7 @@ function stage(expiryPolicy = "never") {
   const quota = {
     forQueue: vi.fn(),
     forBindings: vi.fn(),
-    recount: vi.fn(),
+    declared: vi.fn(),
     consuming: vi.fn(),
     deleted: vi.fn(),
     bind: vi.fn().mockResolvedValue({ refusal: undefined }),

@@ -1,6 +1,6 @@
 // The rules of Qpid Broker-J for subscriptions: the rows of the table in docs/users/amqp10-subscriptions.md, by their
 // numbers.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   capabilitiesOf,
@@ -132,8 +132,8 @@ describe("any subscription", () => {
   const same = (a: Identity, b: Identity): boolean =>
     a.container === b.container && a.name === b.name && a.isDurable === b.isDurable;
 
-  it("has one queue, whose name is one word, and no other subscription has it", () => {
-    fc.assert(
+  it("has one queue, whose name is one word, and no other subscription has it", async () => {
+    await fc.assert(
       fc.property(identity, identity, (a, b) => {
         expect(subscriptionQueue({ ...a })).toBe(subscriptionQueue(a));
         expect(subscriptionQueue(a)).toMatch(/^sub_[a-z2-7]{26}$/);
@@ -142,14 +142,14 @@ describe("any subscription", () => {
     );
   });
 
-  it("is read from its queue's arguments as it was written", () => {
+  it("is read from its queue's arguments as it was written", async () => {
     const terms = fc.record({
       exchange: fc.string(),
       keys: fc.uniqueArray(fc.string({ unit: "binary" }), { minLength: 1 }).map((keys) => keys.sort()),
       selector: fc.option(fc.string(), { nil: undefined }),
       noLocal: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(identity, terms, fc.boolean(), (who, what, isShared) => {
         const subscription: Subscription = { ...who, ...what, isShared };
         expect(readSubscription(describeSubscription(subscription))).toEqual(subscription);

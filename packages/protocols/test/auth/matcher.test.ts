@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { escapePattern, Matcher } from "../../src/auth/users/matcher.ts";
 
@@ -33,9 +33,9 @@ it.each(["(", "*", "[a", "a*+", "(?>a)", "\\p{L}", "\\x{41}", "[[:^alpha:]]", "[
   },
 );
 
-it("an escaped name matches only itself", () => {
+it("an escaped name matches only itself", async () => {
   const name = fc.string({ unit: fc.constantFrom(..."ab.\\^$*+?()[]{}|-/QEé") });
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, (own, other) => {
       const matcher = Matcher.of(`^${escapePattern(own)}\\z`);
       expect([matcher?.matches(own), matcher?.matches(other)]).toEqual([true, own === other]);

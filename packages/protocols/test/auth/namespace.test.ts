@@ -3,7 +3,7 @@ import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { ownTime } from "@amqp/harness/own-time.ts";
 import { openBucket } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/transport-node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { streamParts } from "../../../core/src/host/gateway-options.ts";
 import { Health, JetStreamListeners } from "../../../core/src/host/health.ts";
@@ -72,9 +72,9 @@ async function open(org?: string): Promise<LocalVirtualHost> {
 }
 
 describe("a namespace", () => {
-  test("law: no two organisations share a spelling, and none is a part of another's", () => {
+  test("law: no two organisations share a spelling, and none is a part of another's", async () => {
     const org = fc.stringMatching(/^[A-Za-z0-9_-]{1,63}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(org, org, (one, two) => {
         if (one === two) return;
         const [a, b] = [namespaceOf(one), namespaceOf(two)];
@@ -85,8 +85,8 @@ describe("a namespace", () => {
     );
   });
 
-  test("law: what is no word of letters, digits, _ and - is no organisation", () => {
-    fc.assert(
+  test("law: what is no word of letters, digits, _ and - is no organisation", async () => {
+    await fc.assert(
       fc.property(fc.anything(), (value) => {
         const isName = typeof value === "string" && /^[A-Za-z0-9_-]{1,63}$/.test(value) && !value.includes("\n");
         expect(toTenantScope(value) !== undefined).toBe(isName);

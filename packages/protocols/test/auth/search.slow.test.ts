@@ -32,6 +32,15 @@ function repeated({ before, wanted = [] }: Transition): readonly User[] {
   });
 }
 
+/** The default users of the settings that have a real password, and whose name only a placeholder held. */
+function freed({ before, wanted = [] }: Transition): readonly User[] {
+  return wanted.filter((user) => {
+    const held = named(before, user);
+    const isPlaceholder = held?.isConfigured && held.passwordHash === "" && rightsOf(held).length === 0;
+    return isDefaultUser(user) && hasRealPassword(user) && isPlaceholder;
+  });
+}
+
 /** Each law returns whether a step keeps it. */
 const LAWS: Readonly<Record<string, (transition: Transition) => boolean>> = {
   "a default user whose password a start has ended has no right by certificate or token": ({ after, wanted }) =>
@@ -61,12 +70,18 @@ const LAWS: Readonly<Record<string, (transition: Transition) => boolean>> = {
       .filter((user) => user.isConfigured && hasRealPassword(user))
       .every((user) => hasLogin(wanted, user) || !hasLogin(after, user)),
 
-  "no step admits more than in the previous release, except for a login that the settings repeat": (transition) => {
+  // As in RabbitMQ, a default user is created only where no other user exists.
+  "a placeholder alone locks out no default user with a real password": (transition) =>
+    transition.before.length > 1 || freed(transition).every((user) => hasLogin(transition.after, user)),
+
+  "no step admits more than in the previous release, except for a login that the settings repeat or free": (
+    transition,
+  ) => {
     const { access, previous, wanted = [] } = transition;
     const kept = repeated(transition);
     // Such a login keeps its rights, and gets those that the settings spell out.
     const spelled = wanted.filter((user) => named(kept, user) !== undefined && user.permissions !== "all");
-    return access.every(isIn([...previous, ...accessOf([...kept, ...spelled])]));
+    return access.every(isIn([...previous, ...accessOf([...kept, ...spelled, ...freed(transition)])]));
   },
 
   "the last administrator goes only if the settings define none with a real password": (transition) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { matchesPassword } from "../../src/auth/users/passwords.ts";
 import { namesMatching } from "../../src/auth/users/patterns.ts";
@@ -30,13 +30,13 @@ it.each<[string, unknown]>([
   expect(namesMatching(pattern)).toEqual(names);
 });
 
-it("an accepted pattern grants exactly the names that the regular expression matches", () => {
+it("an accepted pattern grants exactly the names that the regular expression matches", async () => {
   const body = fc.array(
     fc.constantFrom("a", "b", "\\.", ".", ".*", "|", "$|^", "(a|b)", "(", ")", "(|a)", "?", "*", "+", "\\", "^", "$"),
     { maxLength: 5 },
   );
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom("^", "^(", "("), body, fc.constantFrom("$", ")$", ")", ""), (start, parts, end) => {
       const pattern = start + parts.join("") + end;
       const names = namesMatching(pattern);

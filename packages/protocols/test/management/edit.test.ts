@@ -1,7 +1,7 @@
 // An edit changes only what it names, in both stored formats; a search reports its progress and can be stopped.
 import { decodeProperties, encodeProperties, type FieldTable, type FieldValue, getField } from "@amqp/codec";
 import { arrayOf, type Entries, encodeMessage, Message, symbol, typed, type Value } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { properties } from "../../../codec/test/arbitraries.ts";
 import { applyEdit } from "../../src/management/edit.ts";
@@ -13,8 +13,8 @@ import { fromStored, toStored } from "../../src/message/stored-message.ts";
 
 const [OLD, NEW] = [Buffer.from("old"), Buffer.from("new")];
 
-it.each(["amqp-0-9-1", "amqp-1.0"] as const)("an edit of a message of %s keeps everything else", (format) => {
-  fc.assert(
+it.each(["amqp-0-9-1", "amqp-1.0"] as const)("an edit of a message of %s keeps everything else", async (format) => {
+  await fc.assert(
     fc.property(properties, (given) => {
       const content = { properties: encodeProperties(given), body: OLD };
       const { head, payload } = toStored(toAmqp10(content, "", ""));
@@ -41,6 +41,20 @@ it("a number keeps the replaced type only if it fits", () => {
     undefined,
     undefined,
   ]);
+});
+
+it.each([
+  ["long", 2n ** 60n, `${2n ** 61n}`, 2n ** 61n],
+  ["ulong", typed("ulong", 2n ** 63n), `${2n ** 63n + 1n}`, typed("ulong", 2n ** 63n + 1n)],
+  ["binary", Buffer.of(1), "Ag==", Buffer.of(2)],
+] as const)("a %s of AMQP 1.0, which is shown as text, keeps its type", (_, before, text, after) => {
+  const withValue = (value: Value) => new Message(encodeMessage({ applicationProperties: [["id", value]], body: OLD }));
+  const { head, payload } = toStored(withValue(before));
+  const edit = { properties: { headers: { id: text } } };
+  const edited = applyEdit({ format: "amqp-1.0", properties: head, body: payload }, edit);
+  expect(fromStored({ head: edited.properties, payload: edited.body }).applicationProperties).toEqual(
+    withValue(after).applicationProperties,
+  );
 });
 
 it("the values of an edited nested table keep their types", () => {

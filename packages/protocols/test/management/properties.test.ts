@@ -1,5 +1,5 @@
 import { encodeProperties, type FieldValue } from "@amqp/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { propertiesFromJson, propertiesToJson, typedHeadersOf } from "../../src/management/properties.ts";
 
@@ -18,11 +18,11 @@ const { field } = fc.letrec<{ field: FieldValue }>((tie) => ({
   ),
 }));
 
-it("restores any headers from their JSON text, byte for byte", () => {
+it("restores any headers from their JSON text, byte for byte", async () => {
   const property = fc.property(fc.array(fc.tuple(name, field)), (headers) => {
     const encoded = encodeProperties({ headers });
     const json = JSON.parse(JSON.stringify(propertiesToJson(encoded)));
     expect(propertiesFromJson(json, typedHeadersOf(encoded))).toEqual(encoded);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parseAddress, queueOf } from "../../src/message/addresses.ts";
 
@@ -31,8 +31,8 @@ describe("an address", () => {
     expect(parseAddress(address)).toMatchObject(error);
   });
 
-  it("of a queue names that queue, whatever its name", () => {
-    fc.assert(
+  it("of a queue names that queue, whatever its name", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "grapheme", minLength: 1 }), (queue) => {
         expect(queueOf(`/queues/${encodeURIComponent(queue)}`)).toBe(queue);
       }),

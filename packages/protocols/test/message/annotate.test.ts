@@ -1,7 +1,7 @@
 // The offset in the deliveries of a stream queue.
 import { decodeProperties, encodeProperties, getField } from "@amqp/codec";
 import { encodeMessage, fields, Message, typed } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { offsetWriter } from "../../src/message/annotate.ts";
 import { contentOf } from "../../src/message/content.ts";
@@ -9,7 +9,7 @@ import { toStored } from "../../src/message/stored-message.ts";
 
 const body = Buffer.from("body");
 
-it("writes each message's own offset, and keeps its other headers", () => {
+it("writes each message's own offset, and keeps its other headers", async () => {
   // The second value is the writer's placeholder.
   const values = fc.constantFrom(1n, 0x5f3c_91e7_a2d8_46b1n);
   const messages = fc.tuple(fc.boolean(), fc.constantFrom("x-a", "x-stream-offset"), values, fc.maxSafeNat());
@@ -33,5 +33,5 @@ it("writes each message's own offset, and keeps its other headers", () => {
       expect(Buffer.from(content.body)).toEqual(body);
     }
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

@@ -1,6 +1,6 @@
 import { decodeProperties, encodeProperties, type FieldTable, type FieldValue, type Properties } from "@amqp/codec";
 import { type Entries, encodeMessage, fields, lookup, Message, type MessageInput, symbol, typed } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toAmqp10, toAmqp091 } from "../../src/message/convert.ts";
 import { toStored } from "../../src/message/stored-message.ts";
@@ -75,8 +75,8 @@ function sorted({ headers = [], ...rest }: Properties): unknown {
 }
 
 describe("a message of AMQP 0-9-1", () => {
-  it("comes back from AMQP 1.0 with all that has a place there", () => {
-    fc.assert(
+  it("comes back from AMQP 1.0 with all that has a place there", async () => {
+    await fc.assert(
       fc.property(properties, octets, (published, body) => {
         const there = toAmqp10({ properties: encodeProperties(published), body }, "e", "k");
         const back = toAmqp091(toStored(there));
@@ -169,8 +169,8 @@ describe("a message of AMQP 1.0", () => {
     fc.uuid().map((value) => typed("uuid", value)),
   );
 
-  it("comes back from AMQP 0-9-1 with its ids in their types", () => {
-    fc.assert(
+  it("comes back from AMQP 0-9-1 with its ids in their types", async () => {
+    await fc.assert(
       fc.property(ids, ids, (messageId, correlationId) => {
         const back = round({ properties: { messageId, correlationId }, body: Buffer.alloc(0) });
         expect(back.properties).toMatchObject({ messageId, correlationId });

@@ -1,5 +1,5 @@
 import { encodeProperties, type FieldValue } from "@amqp/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { fieldTable } from "../../../codec/test/arbitraries.ts";
 import { withRabbitMqTags } from "../../src/message/header-tags.ts";
@@ -13,10 +13,10 @@ function retagged(field: FieldValue): FieldValue {
     : field;
 }
 
-it("changes only the tags L and U, at any depth, and never its input", () => {
+it("changes only the tags L and U, at any depth, and never its input", async () => {
   const text = fc.constantFrom("", "LU", "text/plain");
   const others = fc.record({ contentType: text, contentEncoding: text, messageId: text }, { requiredKeys: [] });
-  fc.assert(
+  await fc.assert(
     fc.property(fieldTable, others, (headers, rest) => {
       const stored = encodeProperties({ ...rest, headers });
       const expected = encodeProperties({ ...rest, headers: headers.map(([name, each]) => [name, retagged(each)]) });

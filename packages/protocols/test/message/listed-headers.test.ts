@@ -1,6 +1,6 @@
 import { decodeProperties, encodeProperties, type FieldValue, type PropertiesInput } from "@amqp/codec";
 import { encodeMessage, Message, symbol, typed } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkListedHeaders, ListedHeaders } from "../../src/message/listed-headers.ts";
 import { toStored } from "../../src/message/stored-message.ts";
@@ -101,7 +101,7 @@ describe("towards NATS", () => {
     });
   });
 
-  it("never throws, and never writes a line break", () => {
+  it("never throws, and never writes a line break", async () => {
     const listed = new ListedHeaders(["Content-Type", "h"]);
     const valid = fc.string({ unit: "binary-ascii", maxLength: 20 }).map((value) => {
       return encodeProperties({ contentType: value, headers: [["h", text(value)]] });
@@ -110,7 +110,7 @@ describe("towards NATS", () => {
     const property = fc.property(fc.oneof(valid, fc.uint8Array()), format, (properties, format) => {
       for (const [, value] of listed.toNats({ properties, format, body: [] })) expect(value).toMatch(/^[ -~]+$/);
     });
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 });
 
@@ -134,13 +134,13 @@ describe("from NATS", () => {
     expect(fromNats(["Type"], ["Type", "x".repeat(256)])).toEqual({});
   });
 
-  it("a value that has crossed in one direction crosses back unchanged", () => {
+  it("a value that has crossed in one direction crosses back unchanged", async () => {
     const listed = new ListedHeaders(["Type", "h"]);
     const property = fc.property(fc.string(), fc.string(), (type, value) => {
       const first = listed.toNats({ properties: encodeProperties({ type, headers: [["h", text(value)]] }), body: [] });
       expect(listed.toNats({ properties: listed.fromNats(first), body: [] })).toEqual(first);
     });
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 });
 

@@ -1,6 +1,6 @@
 import { encodeProperties } from "@amqp/codec";
 import { type Body, encodeMessage, fields, Message, type MessageInput } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Delivery } from "../../../core/src/ports/message.ts";
 import { DeliveryEncoder } from "../../src/amqp10/links/delivered.ts";
@@ -37,8 +37,8 @@ const delivery = (stored: Partial<Delivery>): Delivery => ({
 });
 
 describe("a stored message of AMQP 1.0", () => {
-  it("equals the published message byte for byte", () => {
-    fc.assert(
+  it("equals the published message byte for byte", async () => {
+    await fc.assert(
       fc.property(input, (published) => {
         const message = new Message(encodeMessage(published));
         expect(Buffer.from(fromStored(toStored(message)).octets)).toEqual(Buffer.from(message.octets));
@@ -89,8 +89,8 @@ describe("a delivery", () => {
   const sent = (stored: Partial<Delivery>): Message =>
     new Message(Buffer.concat(new DeliveryEncoder().encode(delivery(stored))));
 
-  it("tells of itself in the header, and hands on the bare message as it was", () => {
-    fc.assert(
+  it("tells of itself in the header, and hands on the bare message as it was", async () => {
+    await fc.assert(
       fc.property(input, fc.nat(5), (published, deliveryCount) => {
         const message = new Message(encodeMessage(published));
         const { head, payload } = toStored(message);
@@ -110,7 +110,7 @@ describe("a delivery", () => {
     );
   });
 
-  it("is the same octets whether one like it went before or not", () => {
+  it("is the same octets whether one like it went before or not", async () => {
     const kind = fc.record({
       properties: fc.constantFrom(...[{}, { messageId: "m" }].map((each) => encodeProperties(each))),
       format: fc.constant("amqp-0-9-1" as const),
@@ -119,7 +119,7 @@ describe("a delivery", () => {
       redelivered: fc.boolean(),
       routingKey: fc.constantFrom("k", "l"),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(kind, { maxLength: 30 }), (stored) => {
         const encoder = new DeliveryEncoder();
         for (const each of stored) {
@@ -137,8 +137,8 @@ describe("a delivery", () => {
     expect(header?.ttl).toBeLessThanOrEqual(10_000);
   });
 
-  it("is a message whatever a NATS client wrote for its properties", () => {
-    fc.assert(
+  it("is a message whatever a NATS client wrote for its properties", async () => {
+    await fc.assert(
       fc.property(
         octets,
         octets,

@@ -4,7 +4,7 @@ import { encodeMessage, Message } from "@amqp/codec10";
 import { LARGE_PAYLOADS, startNats } from "@amqp/harness/nats/server.ts";
 import { backgroundFailures } from "@amqp/jetstream/util";
 import { openBucket } from "@amqp/topology";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { isTransientMessage, withSyncedWrites } from "../../../core/src/nats/persistence.ts";
 import { bytes, NONE, Outcomes, open, until } from "../../../core/test/nats/harness.ts";
@@ -74,6 +74,9 @@ it("syncs the records of durable queues and their bindings, but no leases and no
   const create = (key: string, record: object) => isSynced(() => bucket.create(key, bytes(JSON.stringify(record))));
   expect(await create("q.kept", { durable: true, exclusive: null })).toBe(true);
   expect(await create("b.kept.x.k", {})).toBe(true);
+  const opening = { opening: true, closing: true };
+  expect(await create("b.kept.x.first-step", { intervals: [{}, opening] })).toBe(false);
+  expect(await create("b.kept.x.second-step", { intervals: [{ closing: true }, {}] })).toBe(true);
   expect(await create("q.brief", { durable: false, exclusive: null })).toBe(false);
   expect(await create("b.brief.x.k", {})).toBe(false);
   expect(await create("x.brief", {})).toBe(true);
@@ -82,9 +85,9 @@ it("syncs the records of durable queues and their bindings, but no leases and no
   expect(await create("q.brief", { durable: true, exclusive: null })).toBe(true);
 });
 
-it("reads the durability of any AMQP 1.0 header", () => {
+it("reads the durability of any AMQP 1.0 header", async () => {
   const header = fc.record({ durable: fc.boolean(), priority: fc.nat(9), ttl: fc.nat() }, { requiredKeys: [] });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.option(header, { nil: undefined }), (fields) => {
       const { head } = toStored(new Message(encodeMessage({ ...(fields && { header: fields }), body: bytes("x") })));
       expect(isTransientMessage({ properties: head, format: "amqp-1.0" })).toBe(fields?.durable !== true);

@@ -1,5 +1,6 @@
 // A login keeps its identity and its limits, also during concurrent requests and after a change of its rights.
 
+import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fake, real } from "@amqp/harness/fake.ts";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -41,7 +42,11 @@ describe("a connection's limit", () => {
   it.for<[string, (quota: Quota) => Promise<unknown>]>([
     ["consumers", (quota) => quota.admitConsumer(fail)],
     ["queues", (quota) => quota.declareQueue(fake({}), fake({ name: "" }))],
-    ["bindings", async (quota) => (await quota.bind(fake({}), [fake({})])).refusal],
+    [
+      "bindings",
+      async (quota) =>
+        (await quota.bind(fake({}), [{ queue: "q", exchange: "x", key: randomUUID(), arguments: "" }])).refusal,
+    ],
   ])("of %s counts a request until it has failed", async ([limit, request]) => {
     const host = { ...quietVerbs(), declareQueue: fail, bind: fail };
     const quota = new Quota({ ...DEFAULT_LIMITS, [limit]: 1 }, () => host, { consumers: 0 });
@@ -233,7 +238,7 @@ describe("a restricted user", () => {
     await Promise.all([
       subscribing,
       browser.read(1),
-      browser.remove?.(fake({}), vi.fn()),
+      browser.take?.("own", [1]),
       browser.removeLooping?.(fake({}), /* isDiscard */ true),
     ]);
     expect(await publish(user)).toBe("denied");

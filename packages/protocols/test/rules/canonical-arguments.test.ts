@@ -1,6 +1,6 @@
 // The x- arguments: what is accepted, what is refused by its name, and the form in which declarations are compared.
 import { type FieldTable, type FieldValue, fromPlain } from "@amqp/codec";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { consumerArguments, exchangeArguments, queueArguments } from "../../src/arguments/arguments.ts";
 import { canonical } from "../../src/arguments/canonical.ts";
@@ -20,8 +20,8 @@ const table: fc.Arbitrary<FieldTable> = fc.uniqueArray(fc.tuple(fc.string(), val
 });
 
 describe("canonical", () => {
-  it("law: the order of entries does not matter", () => {
-    fc.assert(
+  it("law: the order of entries does not matter", async () => {
+    await fc.assert(
       fc.property(table, fc.nat(), (entries, turn) => {
         const at = entries.length === 0 ? 0 : turn % entries.length;
         expect(canonical([...entries.slice(at), ...entries.slice(0, at)].reverse())).toBe(canonical(entries));
@@ -29,8 +29,8 @@ describe("canonical", () => {
     );
   });
 
-  it("law: the width of an integer does not matter, its value does", () => {
-    fc.assert(
+  it("law: the width of an integer does not matter, its value does", async () => {
+    await fc.assert(
       fc.property(whole, whole, (a, b) => {
         const as = (type: "int8" | "int32", value: number): string => canonical([["n", { type, value }]]);
         expect(as("int8", a)).toBe(canonical([["n", { type: "int64", value: BigInt(a) }]]));
@@ -39,8 +39,8 @@ describe("canonical", () => {
     );
   });
 
-  it("law: tables that differ in a name or a value differ", () => {
-    fc.assert(
+  it("law: tables that differ in a name or a value differ", async () => {
+    await fc.assert(
       fc.property(table, fc.string(), fc.string(), (entries, name, text) => {
         const without = entries.filter(([key]) => key !== name);
         expect(canonical([...without, [name, longstr(text)]])).not.toBe(canonical(without));

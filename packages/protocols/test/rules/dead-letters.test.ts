@@ -7,7 +7,7 @@ import { describe, expect, it } from "vitest";
 import type { PublishOutcome } from "../../../core/src/ports/jetstream.ts";
 import type { DeathReason, PropertyCodec } from "../../../core/src/ports/message.ts";
 import { DeadLetterPublisher } from "../../../core/src/queue/owner/dead-letter-publisher.ts";
-import type { Publish } from "../../../core/src/routing/routing.ts";
+import type { Publish } from "../../../core/src/routing/message.ts";
 import { Lines } from "../../../core/test/nats/harness.ts";
 import { asMoved, toDeadLetter, withDeliveryCount } from "../../src/message/x-death.ts";
 

@@ -185,22 +185,21 @@ it.for([
         hiddenKeys: undefined,
         ...MESSAGE,
         sequence,
+        queue: "q",
         settle: vi.fn(),
       }),
     );
-    const ready = [...deliveries];
+    const putBack = vi.fn();
     const host = {
       ...hostWith(outcomes),
       describeQueue: () => ({}),
       checkQueue: async () => ({ messages: 2 }),
-      browse: async () => ({ read: async () => deliveries, close: vi.fn() }),
-      get: async () => ({ delivery: ready.shift() }),
-      requeue: vi.fn(),
+      browse: async () => ({ read: async () => deliveries, take: async () => deliveries, putBack, close: vi.fn() }),
     };
     const explorer = new Management(fake(host), undefined, newClient()).explore("q");
     const [{ status }] = await Promise.allSettled([explorer.move({}, { kind: "queue", name: "other" })]);
     expect(status).toBe(returned === 0 ? "fulfilled" : "rejected");
-    expect(host.requeue.mock.calls).toEqual([[deliveries.slice(moved)]]);
+    expect(putBack.mock.calls.flat(2)).toEqual(deliveries.slice(moved));
   },
 );
 

@@ -1,13 +1,13 @@
 // The budget that clients without a login share.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { HANDSHAKE_BUDGET_BYTES, HandshakeBudget } from "../../src/server/handshake-budget.ts";
 
 const MAX_BYTES = HANDSHAKE_BUDGET_BYTES / 4;
 
-it("the connections that stay have never received more than the budget", () => {
+it("the connections that stay have never received more than the budget", async () => {
   const charge = fc.tuple(fc.nat(40), fc.nat(2_000_000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(charge, { maxLength: 200, size: "max" }), (charges) => {
       const budget = new HandshakeBudget<number>();
       const received = new Map<number, number>();

@@ -135,7 +135,8 @@ it("checks a dead-letter or alternate exchange only when its source is created",
 });
 
 it("checks a server-named queue by a name of its form", async () => {
-  const operation: Operation = (guard) => guard.declareQueue(client, fake({ name: "", policy: undefined }));
+  const operation: Operation = (guard) =>
+    guard.declareQueue(client, fake({ name: "", nameSuffix: undefined, policy: undefined }));
   expect(await isPermitted(operation, rightsOf(["configure amq\\.gen-.+"]))).toBe(true);
   expect(await isPermitted(operation, rightsOf(ALL))).toBe(false);
 });

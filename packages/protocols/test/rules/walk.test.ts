@@ -2,7 +2,7 @@
 import { encodeProperties, type FieldTable, fromPlain, type PlainTable } from "@amqp/codec";
 import type { RoutedPlace } from "@amqp/topology";
 import { type ExchangeKind, isFault, matches, toFilters, toSubject } from "@amqp/translator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { toMatcher } from "../../../core/src/routing/matchers.ts";
 import { type ExchangeNode, walk } from "../../../core/src/routing/walk.ts";
@@ -73,7 +73,7 @@ function toNode({ kind, alternate, bindings }: Exchange): ExchangeNode {
   };
 }
 
-it("reaches the queues of all paths, and names a subject only if its filters reach exactly those", () => {
+it("reaches the queues of all paths, and names a subject only if its filters reach exactly those", async () => {
   const topology = fc.array(exchange, { minLength: 4, maxLength: 4 });
   const keyList = fc.array(keyOf("a", "b"), { minLength: 1, maxLength: 2 });
   const ways = new Set<string | undefined>();
@@ -93,7 +93,7 @@ it("reaches the queues of all paths, and names a subject only if its filters rea
     if (via !== undefined) expect(nodes[Number(via)]?.filtered(keys[0] as string)).toEqual(queues);
     ways.add(via);
   });
-  fc.assert(property, { seed: 33, numRuns: 1_500 });
+  await fc.assert(property, { seed: 33, numRuns: 1_500 });
   expect(ways).toEqual(new Set([undefined, "0", "1", "2"]));
 });
 

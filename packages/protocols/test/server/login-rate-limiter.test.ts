@@ -1,6 +1,6 @@
 // How long logins are delayed after some have failed: longer and longer, up to a limit, and until a quiet minute has
 // passed.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { LoginRateLimiter } from "../../src/server/login-rate-limiter.ts";
 
@@ -50,8 +50,8 @@ describe("LoginRateLimiter", () => {
     expect(limiter.delay("a", 60_000, LONGEST_WAIT)).toBe(0);
   });
 
-  it("law: the delay bounds the guesses of any minute", () => {
-    fc.assert(
+  it("law: the delay bounds the guesses of any minute", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(2_000), { minLength: 50, maxLength: 300 }), (pauses) => {
         const limiter = new LoginRateLimiter(1_000);
         const tried: number[] = [];

@@ -1,5 +1,5 @@
 import { fake } from "@amqp/harness/fake.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { refuse } from "../../../core/src/refusals.ts";
 import { DEFAULT_LIMITS } from "../../src/server/limits.ts";
@@ -36,8 +36,8 @@ describe("the first eight octets", () => {
     ["AMQP\x03\x01\0\0", "1.0"],
     ["GET / HTTP/1.1", "0-9-1"],
     ["\x16\x03\x01\0\0\0\0\0", "0-9-1"],
-  ])("%j are for AMQP %s, however they are cut, and none is lost", (header, protocol) => {
-    fc.assert(
+  ])("%j are for AMQP %s, however they are cut, and none is lost", async (header, protocol) => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(30), { maxLength: 8 }), (cuts) => {
         const { connection, heard } = accept();
         const octets = Buffer.from(`${header} and more`, "latin1");

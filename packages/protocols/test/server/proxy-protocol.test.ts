@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parseNetwork, parseProxyHeader } from "../../src/server/proxy-protocol.ts";
 
@@ -43,9 +43,9 @@ describe("a header of the PROXY protocol", () => {
     expect(parseProxyHeader(Buffer.from(octets as string, "latin1"))).toBe("malformed");
   });
 
-  it("may be anything without an exception", () => {
+  it("may be anything without an exception", async () => {
     const signature = Buffer.from("\r\n\r\n\0\r\nQUIT\n", "latin1");
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 60 }),
         fc.constantFrom("PROXY ", "PROXY TCP4 ", signature),

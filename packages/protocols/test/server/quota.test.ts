@@ -1,14 +1,36 @@
 // What one connection may have: refused beyond the limit, and not for what is gone.
 import { describe, expect, it } from "vitest";
-import type { VirtualHost } from "../../../core/src/ports/virtual-host.ts";
+import type { BindingSpec, VirtualHost } from "../../../core/src/ports/virtual-host.ts";
 import { Traffic } from "../../../core/src/traffic.ts";
-import { DEFAULT_LIMITS } from "../../src/server/limits.ts";
+import { DEFAULT_LIMITS, type Limits } from "../../src/server/limits.ts";
 import { Quota } from "../../src/server/quota.ts";
 import { quietVerbs } from "../amqp091/rig.ts";
 
 /** Verbs to which those queues are there, in a namespace of that size. */
 function verbs(exists: (queue: string) => boolean, size = { queues: 0, bindings: 0 }): VirtualHost {
   return { ...quietVerbs(), size, routable: ({ routingKey }) => exists(routingKey) };
+}
+
+/** `name` is a queue and a key, with a dot between them. */
+function toSpec(name: string): BindingSpec {
+  return { queue: name.split(".")[0] ?? "", exchange: "x", key: name, arguments: "" };
+}
+
+/** A queue exists as long as it has a binding. */
+function withBindings(limits: Partial<Limits>) {
+  const bound = new Set<string>();
+  const host: VirtualHost = {
+    ...verbs((queue) => [...bound].some((name) => toSpec(name).queue === queue)),
+    hasBinding: ({ key }) => bound.has(key),
+    bind: async (_, specs) => {
+      await undefined;
+      for (const { key } of specs) bound.add(key);
+      return { done: specs.length, refusal: undefined };
+    },
+  };
+  const quota = new Quota({ ...DEFAULT_LIMITS, ...limits }, () => host, new Traffic());
+  const bind = async (...names: string[]) => (await quota.bind(host.openClient(), names.map(toSpec))).refusal;
+  return { quota, bound, bind };
 }
 
 describe("Quota", () => {
@@ -24,34 +46,29 @@ describe("Quota", () => {
     expect(quota.forQueue("c")).toBeUndefined();
   });
 
-  it("lets a connection make temporary queues and bindings for ever", () => {
-    const alive = new Set<string>();
-    const quota = new Quota(
-      { ...DEFAULT_LIMITS, queues: 3, bindings: 4 },
-      () => verbs((name) => alive.has(name)),
-      new Traffic(),
-    );
+  it("lets a connection make temporary queues and bindings for ever", async () => {
+    const { quota, bind, bound } = withBindings({ queues: 3, bindings: 4 });
     for (let i = 0; i < 50; i++) {
       expect(quota.forQueue(`q${i}`)).toBeUndefined();
-      expect(quota.forBindings(2)).toBeUndefined();
       quota.declared(`q${i}`);
-      quota.bound(`q${i}`);
-      quota.bound(`q${i}`);
-      alive.clear(); // the one before was auto-deleted
-      alive.add(`q${i}`);
+      expect(await bind(`q${i}.a`, `q${i}.b`)).toBeUndefined();
+      for (const key of ["a", "b"]) bound.delete(`q${i - 1}.${key}`); // the one before was auto-deleted
     }
-    expect(quota.forBindings(3)).toMatchObject({ code: 506 });
+    expect(await bind("q49.c", "q49.d", "q49.e")).toMatchObject({ code: 506 });
   });
 
-  it("no longer counts a removed binding, and never counts below zero", () => {
-    const quota = new Quota({ ...DEFAULT_LIMITS, bindings: 1 }, () => verbs(() => true), new Traffic());
-    quota.unbound("q");
-    quota.bound("q");
-    expect(quota.forBindings(1)).toMatchObject({ code: 506 });
-    quota.unbound("q");
-    quota.unbound("q");
-    expect(quota.forBindings(1)).toBeUndefined();
-    expect(quota.forBindings(2)).toMatchObject({ code: 506 });
+  it("no longer counts a removed binding, whoever has removed it", async () => {
+    const { quota, bind, bound } = withBindings({ bindings: 1 });
+    quota.unbound(toSpec("q.a"));
+    expect([await bind("q.a"), await bind("q.b")]).toMatchObject([undefined, { code: 506 }]);
+    bound.delete("q.a");
+    expect([await bind("q.b", "q.c"), await bind("q.b")]).toMatchObject([{ code: 506 }, undefined]);
+  });
+
+  it("counts a binding once, however many requests make it at the same time", async () => {
+    const { bind } = withBindings({ bindings: 1 });
+    expect(await Promise.all([bind("q.a", "q.a"), bind("q.a")])).toEqual([undefined, undefined]);
+    expect([await bind("q.a"), await bind("q.b")]).toMatchObject([undefined, { code: 506 }]);
   });
 
   it("refuses consumers beyond the limit", () => {
@@ -67,7 +84,7 @@ describe("Quota", () => {
     const quota = new Quota(limits, () => verbs((name) => name === "there", { queues: 5, bindings: 8 }), new Traffic());
     expect(quota.forQueue("new")).toMatchObject({ name: "too-many-in-namespace", code: 506, scope: "channel" });
     expect(quota.forQueue("there")).toBeUndefined();
-    expect(quota.forBindings(1)).toBeUndefined();
-    expect(quota.forBindings(2)).toMatchObject({ name: "too-many-in-namespace" });
+    expect(quota.forBindings([toSpec("q.a")])).toBeUndefined();
+    expect(quota.forBindings(["q.a", "q.b"].map(toSpec))).toMatchObject({ name: "too-many-in-namespace" });
   });
 });

@@ -108,8 +108,8 @@ export const IMMUTABLE_PROPERTIES: readonly string[] = [
 ];
 
 /** Azure gives each partition one of these sizes, and reports the total, which clients send back in updates. */
-const PARTITION_SIZES_MB: readonly number[] = [1_024, 2_048, 3_072, 4_096, 5_120];
-const PARTITIONS = 16;
+export const PARTITION_SIZES_MB: readonly number[] = [1_024, 2_048, 3_072, 4_096, 5_120];
+export const PARTITIONS = 16;
 
 /** All properties, with the defaults of those that are left out. */
 export function wholeProperties({ kind, properties }: Pick<EntityDescription, "kind" | "properties">): Properties {
@@ -134,6 +134,14 @@ export function checkSubscriptionName(name: unknown): string {
   if (!checked.includes("/") && checked.length <= MAX_SUBSCRIPTION_NAME_CHARS) return checked;
   const form = `use up to ${MAX_SUBSCRIPTION_NAME_CHARS} characters, without a '/'`;
   throw new DescriptionError(`${JSON.stringify(name)} is not a valid subscription name: ${form}`);
+}
+
+/** Checks the names in a path without a namespace, and returns that of its queue or topic. @throws DescriptionError */
+export function checkPath(kind: EntityKind, path: string): string {
+  const [first, name] = kind === "subscription" ? (splitSubscription(path) ?? []) : [path];
+  const checked = checkName(first);
+  if (kind === "subscription") checkSubscriptionName(name);
+  return checked;
 }
 
 /** @throws DescriptionError */

@@ -3,7 +3,7 @@
 const DURATION = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/;
 
 /** .NET's longest time span, which stands for "never", in milliseconds. Some clients round it. */
-const MAX_TIME_SPAN_MS = 922_337_203_685_477;
+export const MAX_TIME_SPAN_MS = 922_337_203_685_477;
 
 /** Milliseconds; infinite for "never", undefined where the text is no duration. */
 export function parseDuration(text: string): number | undefined {

@@ -1,6 +1,6 @@
 // The quotas of Azure's Standard tier for entities and rules, which the gateway itself does not need.
 import { withoutNamespace } from "./addresses.ts";
-import { type EntityDescription, readOptions, wholeProperties } from "./description.ts";
+import { type EntityDescription, PARTITION_SIZES_MB, PARTITIONS, readOptions, wholeProperties } from "./description.ts";
 import { DescriptionError, TooManyEntities } from "./description-error.ts";
 import type { RuleDescription } from "./rule.ts";
 
@@ -12,9 +12,6 @@ const MAX_CORRELATION_FILTERS = 100_000;
 const MAX_SUBSCRIPTIONS = 2_000;
 const MAX_ENTITIES = 10_000;
 const MAX_PARTITIONED_ENTITIES = 100;
-/** The sizes that one partition can have. */
-const SIZES_MB: readonly number[] = [1, 2, 3, 4, 5].map((gigabytes) => gigabytes * 1_024);
-const PARTITIONS = 16;
 
 /** `siblings` are the other rules of its topic. @throws DescriptionError */
 export function checkTierRule(
@@ -39,8 +36,8 @@ export function checkTierRule(
 export function checkTierSize(entity: EntityDescription): void {
   if (entity.kind === "subscription") return;
   const partitions = readOptions(entity).isPartitioned === true ? PARTITIONS : 1;
-  if (SIZES_MB.includes(Number(wholeProperties(entity).MaxSizeInMegabytes) / partitions)) return;
-  const sizes = SIZES_MB.join(", ");
+  if (PARTITION_SIZES_MB.includes(Number(wholeProperties(entity).MaxSizeInMegabytes) / partitions)) return;
+  const sizes = PARTITION_SIZES_MB.join(", ");
   throw new DescriptionError(`${withoutNamespace(entity.path)}: MaxSizeInMegabytes must be one of ${sizes} in Azure`, {
     property: "MaxSizeInMegabytes",
   });

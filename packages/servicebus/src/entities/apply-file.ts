@@ -1,10 +1,12 @@
 // Applies the entity file to one namespace. Each record keeps the file's last entry for it, so only changes to the file
 // are applied, and changes made at run time stay. An entity in the file exists afterwards, even if it was deleted
 // before. An entity removed from the file is no longer served, but keeps its messages.
+
 import { natsNow } from "@amqp/jetstream/util";
 import { pathOf, splitSubscription, tokenOf } from "../descriptions/addresses.ts";
 import { type EntityDescription, readOptions, wholeProperties } from "../descriptions/description.ts";
 import type { EntityRecord, EntityRecords, FileEntry } from "./records.ts";
+import { longerLivesAfter } from "./time-to-live.ts";
 
 /** An entry of the file under which no receiver would get some of the stored messages. */
 export interface Conflict {
@@ -109,6 +111,7 @@ export function toRecord(entity: EntityDescription, present: EntityRecord | unde
     ...entity,
     ...(keepsRules && { rules: present.rules }),
     authorizationRules: present?.authorizationRules,
+    longerLives: present && longerLivesAfter(present, entity, now),
     createdAt: present?.createdAt ?? now,
     updatedAt: now,
     file: entry,

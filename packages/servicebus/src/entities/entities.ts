@@ -14,7 +14,9 @@ import {
 } from "../descriptions/addresses.ts";
 import { type EntityOptions, readOptions, type Status } from "../descriptions/description.ts";
 import { forwardsSessions, SESSIONS_NOT_FORWARDED } from "../descriptions/forwarding.ts";
-import { Queue, type QueueContext, type QueueSettings } from "../queue/queue.ts";
+import type { Store } from "../nats/store.ts";
+import type { QueueContext } from "../queue/forwarding.ts";
+import { Queue, type QueueSettings } from "../queue/queue.ts";
 import { Sessions } from "../queue/sessions.ts";
 import type { Target } from "../queue/target.ts";
 import { Keepers } from "./keepers.ts";
@@ -22,6 +24,7 @@ import { EntityLinks } from "./links.ts";
 import type { EntityRecord, EntityRecords } from "./records.ts";
 import { Subscription } from "./subscription.ts";
 import { Subscriptions } from "./subscriptions.ts";
+import { timeToLiveIn } from "./time-to-live.ts";
 import { Topic } from "./topic.ts";
 
 /** The queue, topic, subscription or dead-letter queue at an address. */
@@ -45,7 +48,6 @@ interface Entity {
   readonly settings: { options: EntityOptions };
   readonly links: EntityLinks;
   readonly nodes: ReadonlyMap<string, Node>;
-  readonly due?: Target;
   readonly subscription?: Subscription;
   readonly queue?: Queue;
 }
@@ -64,8 +66,6 @@ export class Entities {
   readonly #context: QueueContext;
   readonly #entities: Map<string, Entity> = new Map<string, Entity>();
   readonly #nodes: Map<string, Node> = new Map<string, Node>();
-  /** Targets by the subject on which their due messages arrive. */
-  readonly #due: Map<string, Target> = new Map<string, Target>();
   /** Subscriptions by topic. A subscription's record may arrive before its topic's. */
   readonly #subscriptions: Map<string, Subscriptions> = new Map<string, Subscriptions>();
   /** Entities by their subject tokens, without their dead-letter queues. */
@@ -78,9 +78,9 @@ export class Entities {
   #isForwarding: boolean = false;
   #isClosed: boolean = false;
 
-  constructor(records: EntityRecords, context: Omit<QueueContext, "find">) {
+  constructor(records: EntityRecords, store: Store) {
     this.#records = records;
-    this.#context = { ...context, find: (path) => this.#findEnabled(path) };
+    this.#context = { store, find: (path) => this.#findEnabled(path) };
   }
 
   #findEnabled(path: string): Target | undefined {
@@ -138,8 +138,10 @@ export class Entities {
     }
   }
 
+  /** The target of the due messages on this subject. */
   findDue(subject: string): Target | undefined {
-    return this.#due.get(subject);
+    const node = this.findByToken(tokenIn(this.#context.store.root, subject));
+    return node?.sessions ?? node?.queue ?? node?.target;
   }
 
   /** All that keep messages, dead-letter queues included. */
@@ -202,10 +204,7 @@ export class Entities {
 
   close(): void {
     this.#isClosed = true;
-    for (const { queue, sessions } of this.#nodes.values()) {
-      sessions?.close();
-      queue?.close();
-    }
+    this.#nodes.forEach(close);
   }
 
   #add(path: string, record: EntityRecord): void {
@@ -215,7 +214,6 @@ export class Entities {
     // An entity that returns to the file has kept its messages.
     if (record.file !== undefined) this.expiryVersion++;
     for (const [name, node] of entity.nodes) this.#nodes.set(name, node);
-    if (entity.due !== undefined) this.#due.set(`${this.#context.store.root}.${tokenOf(path)}.m.due`, entity.due);
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined && entity.subscription !== undefined) this.#of(topic).set(path, entity.subscription);
     if (topic !== undefined) return;
@@ -237,13 +235,9 @@ export class Entities {
       const usedAt = entity.links.usedAt(performance.now());
       if (usedAt !== undefined) this.#entities.get(topic)?.links.touch(usedAt);
     }
-    this.#due.delete(`${this.#context.store.root}.${tokenOf(path)}.m.due`);
     for (const name of entity.nodes.keys()) this.#nodes.delete(name);
     entity.links.end(ErrorCondition.NOT_FOUND, missing(entity.record.path));
-    for (const { queue, sessions } of entity.nodes.values()) {
-      sessions?.close();
-      queue?.close();
-    }
+    entity.nodes.forEach(close);
   }
 
   #change(entity: Entity, record: EntityRecord): void {
@@ -279,7 +273,7 @@ export class Entities {
   #toQueue(path: string, record: EntityRecord): Entity {
     const { kind } = record;
     const name = withoutNamespace(record.path);
-    if (forwardsSessions(record)) this.#context.log.warn({ entity: name }, SESSIONS_NOT_FORWARDED);
+    if (forwardsSessions(record)) this.#context.store.log.warn({ entity: name }, SESSIONS_NOT_FORWARDED);
     const settings = this.#settingsOf(record);
     const token = tokenOf(path);
     const links = new EntityLinks();
@@ -309,7 +303,7 @@ export class Entities {
       [`${path}/${DEAD_LETTERS.toLowerCase()}`, { ...common, queue: deadLetters }],
       [`${path}/${TRANSFER_DEAD_LETTERS.toLowerCase()}`, { ...common, queue: transfer }],
     ]);
-    if (!isSubscription) return { ...common, record, queue, nodes, due: target };
+    if (!isSubscription) return { ...common, record, queue, nodes };
     const selector = record.jms?.subscription.selector;
     const subscription = new Subscription(
       queue,
@@ -318,7 +312,7 @@ export class Entities {
       selector ? toSelects(selector) : undefined,
     );
     subscription.rules = record.rules;
-    return { ...common, record, queue, nodes, due: target, subscription };
+    return { ...common, record, queue, nodes, subscription };
   }
 
   #toTopic(path: string, record: EntityRecord): Entity {
@@ -326,7 +320,7 @@ export class Entities {
     const { store } = this.#context;
     const target = new Topic(withoutNamespace(record.path), tokenOf(path), settings, this.#of(path), store);
     const links = new EntityLinks();
-    return { record, settings, links, nodes: new Map([[path, { settings, links, target }]]), due: target };
+    return { record, settings, links, nodes: new Map([[path, { settings, links, target }]]) };
   }
 
   #of(topic: string): Subscriptions {
@@ -341,12 +335,20 @@ export class Entities {
     const longestLock =
       longerLocks !== undefined && longerLocks.until > natsNow() ? longerLocks.duration : options.lockDuration;
     const topic = this.#records.get(splitSubscription(pathOf(record.path))?.[0] ?? "");
-    if (topic === undefined) return { options, longestLock };
+    const own = timeToLiveIn(record);
+    if (topic === undefined) return { options, longestLock, timeToLiveAt: own };
+    const ofTopic = timeToLiveIn(topic);
     return {
       options: { ...options, timeToLive: Math.min(options.timeToLive, readOptions(topic).timeToLive) },
       longestLock,
+      timeToLiveAt: (time) => Math.min(own(time), ofTopic(time)),
     };
   }
+}
+
+function close({ queue, sessions }: Node): void {
+  sessions?.close();
+  queue?.close();
 }
 
 /** Whether clients may do that with an entity of that status. */

@@ -5,7 +5,7 @@
 // Once a minute, and when it stops, every gateway stores which entities it has served. Before a deletion it asks the
 // others and reads the stored use. Core's verdicts decide how much of the time since the last use counts.
 
-import type { Log, UseVerdicts, Verdict } from "@amqp/core/ports";
+import type { UseVerdicts, Verdict } from "@amqp/core/ports";
 import type { Store } from "../nats/store.ts";
 import { deleteEntity } from "./deletion.ts";
 import type { Entities } from "./entities.ts";
@@ -17,7 +17,6 @@ export interface IdleOptions {
   readonly records: EntityRecords;
   readonly store: Store;
   readonly verdicts: UseVerdicts;
-  readonly log: Log;
   /** Reads the monotonic clock. */
   readonly now: () => number;
 }
@@ -87,7 +86,7 @@ export class IdleEntities {
   }
 
   async #deleteIdle(): Promise<void> {
-    const { entities, records, log, now } = this.#options;
+    const { entities, records, store, now } = this.#options;
     const limits = entities.idleLimits();
     this.#restartAfterClockStep();
     for (const known of [this.#since, this.#changes])
@@ -104,12 +103,12 @@ export class IdleEntities {
       this.#since.set(path, known);
       const verdict = await this.#judge(path, limit);
       if (verdict === undefined) continue;
-      const isDeleted = await deleteEntity(path, records, this.#options.store, {
+      const isDeleted = await deleteEntity(path, records, store, {
         verdict,
         mayEnd: ({ updatedAt }) => changes.includes(updatedAt) && (this.idle(path) ?? limit) >= limit,
       });
       if (isDeleted)
-        log.info(
+        store.log.info(
           { path },
           `${record.path} was deleted: ${record.isTemporary === true ? "its client is gone" : "nobody has used it for its AutoDeleteOnIdle"}`,
         );
@@ -122,7 +121,7 @@ export class IdleEntities {
     const since = (): number => this.#since.get(path) ?? now();
     if (verdicts.idle(since(), limit) === undefined) return undefined;
     // Asked first, because a gateway that stops has stored its uses before it is excused.
-    let idle = await store.idle(path, limit);
+    let idle = await store.announcements?.idle(path, limit);
     if (idle === undefined) return undefined;
     if (idle >= limit && records.get(path)?.isTemporary !== true) idle = Math.min(idle, await this.#storedIdle(path));
     this.#since.set(path, Math.max(since(), now() - idle));

@@ -2,7 +2,7 @@
 // Each entity has one message with the time of its write. That is never before the use, so gateways can overwrite each
 // other's without reading them.
 import { tokenOf } from "../descriptions/addresses.ts";
-import { ttlHeader } from "../nats/batches.ts";
+import { toLatest } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 
 /** The last token of the subject. */
@@ -16,11 +16,9 @@ export async function storeUse(
   limits: readonly (readonly [string, number])[],
   time: number,
 ): Promise<void> {
-  const messages = limits.map(([path, limitMs]) => ({
-    subject: `${store.root}.${tokenOf(path)}.${USED}`,
-    headers: { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(Math.min(limitMs, MAX_TTL_MS)) },
-    payload: Buffer.from(`${time}`),
-  }));
+  const messages = limits.map(([path, limitMs]) =>
+    toLatest(`${store.root}.${tokenOf(path)}.${USED}`, Buffer.from(`${time}`), Math.min(limitMs, MAX_TTL_MS)),
+  );
   while (messages.length > 0) await store.append(messages.splice(0, store.maxBatchMessages), { kind: "record" });
 }
 

@@ -6,6 +6,7 @@ import { REQUESTED } from "@amqp/core/ports";
 import { BootError } from "@amqp/util";
 import { inNamespace, namespaceOf, pathOf, tokenOf } from "../descriptions/addresses.ts";
 import type { EntityDescription } from "../descriptions/description.ts";
+import { toLatest } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import {
   applyFile,
@@ -124,9 +125,7 @@ export class Namespaces {
     }
   }
 
-  /**
-   * Earlier releases did not record the file's entries in a named namespace. What its clients have changed must stay.
-   */
+  /** The stored records of a named namespace may lack the file's entries. What its clients have changed must stay. */
   async #adopt(namespace: string): Promise<void> {
     const adopted = this.#entitiesOf(namespace).flatMap((entity) => {
       const present = this.#records.get(pathOf(entity.path));
@@ -188,10 +187,7 @@ export class Namespaces {
   }
 
   async #mark(namespace: string): Promise<void> {
-    const headers = { "Nats-Rollup": "sub" };
-    await this.#store.append([{ subject: this.#markerOf(namespace), headers, payload: new Uint8Array(0) }], {
-      kind: "upkeep",
-    });
+    await this.#store.append([toLatest(this.#markerOf(namespace))], { kind: "upkeep" });
   }
 
   #markerOf(namespace: string): string {

@@ -9,19 +9,16 @@ import { compileSelector } from "@amqp/selector";
 import { atMost, KeyedMutex } from "@amqp/util";
 import { namespaceOf, pathFromToken, pathOf, splitSubscription, tokenIn, tokenOf } from "../descriptions/addresses.ts";
 import type { AuthorizationRule } from "../descriptions/authorization-rules.ts";
-import { type EntityDescription, type EntityKind, type Properties, readOptions } from "../descriptions/description.ts";
+import { type EntityDescription, readOptions } from "../descriptions/description.ts";
 import { TooManyEntities } from "../descriptions/description-error.ts";
 import type { Described } from "../descriptions/forwarding.ts";
-import { compileRule, type RuleDescription } from "../descriptions/rule.ts";
+import { compileRule } from "../descriptions/rule.ts";
 import { MAX_BATCH_MESSAGES, type NewMessage, replacing } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
+import type { LongerLife } from "./time-to-live.ts";
 
 /** One entity, as the entity file describes it. */
-export interface FileEntry {
-  readonly kind: EntityKind;
-  readonly properties: Properties;
-  readonly rules: readonly RuleDescription[];
-}
+export type FileEntry = Omit<EntityDescription, "path">;
 
 export interface EntityRecord extends EntityDescription {
   /** Milliseconds since the epoch. */
@@ -32,6 +29,7 @@ export interface EntityRecord extends EntityDescription {
   readonly file?: FileEntry;
   /** Locks that began before `until` may last so long, though new ones are shorter. */
   readonly longerLocks?: { readonly duration: number; readonly until: number };
+  readonly longerLives?: readonly LongerLife[] | undefined;
   /** It is deleted when no link keeps it: see keepers.ts. */
   readonly isTemporary?: boolean;
   /** Set for a subscription that a JMS client has created. `key` stands for its name, client id and durability. */
@@ -117,7 +115,7 @@ export class EntityRecords implements Described {
   /** The records of the entities that are not being deleted, sorted by path. */
   get all(): readonly EntityRecord[] {
     const records = [...this.#byPath.values()].map(({ record }) => record).filter(({ isEnding }) => isEnding !== true);
-    return records.sort((one, other) => compare(pathOf(one.path), pathOf(other.path)));
+    return records.sort((one, other) => (pathOf(one.path) < pathOf(other.path) ? -1 : 1));
   }
 
   /** The entities of one namespace, in no order. */
@@ -172,7 +170,7 @@ export class EntityRecords implements Described {
     const failures = this.#failures;
     if (failures === this.#announcedFailures) return;
     await this.open();
-    await this.#store.announce(undefined);
+    await this.#store.announcements?.announce(undefined);
     this.#announcedFailures = failures;
   }
 
@@ -183,7 +181,7 @@ export class EntityRecords implements Described {
 
   async #announce(path: string | undefined): Promise<void> {
     try {
-      await this.#store.announce(path);
+      await this.#store.announcements?.announce(path);
     } catch (error) {
       this.#failures++;
       throw error;
@@ -217,7 +215,7 @@ export class EntityRecords implements Described {
     const path = pathOf(record.path);
     const kept = this.#byPath.get(path);
     if (kept?.record !== before) return false;
-    const sequence = await this.#append([record], [toMessage(this.#subject, record, kept?.sequence ?? 0)], signal);
+    const sequence = await this.#append([record], [this.#toMessage(record, kept?.sequence ?? 0)], signal);
     if (sequence === undefined) return false;
     this.#keep({ record, sequence });
     this.#changed(path);
@@ -239,11 +237,7 @@ export class EntityRecords implements Described {
       const some = records.slice(from, from + size);
       const messages = some.map((record, index) => {
         const kept = this.#byPath.get(pathOf(record.path));
-        return toMessage(
-          this.#subject,
-          record,
-          kept !== undefined && kept.record === before[from + index] ? kept.sequence : 0,
-        );
+        return this.#toMessage(record, kept !== undefined && kept.record === before[from + index] ? kept.sequence : 0);
       });
       const last = await this.#append(some, messages, from === 0 ? signal : undefined);
       if (last === undefined) {
@@ -274,6 +268,12 @@ export class EntityRecords implements Described {
     );
     const [path, ...others] = removed.flat();
     if (path !== undefined) await this.#announce(others.length === 0 ? path : undefined);
+  }
+
+  /** @param last the sequence of the record that it replaces, 0 for none */
+  #toMessage(record: EntityRecord, last: number): NewMessage {
+    const payload = Buffer.from(JSON.stringify(record));
+    return { subject: this.#subjectOf(pathOf(record.path)), headers: replacing(last), payload };
   }
 
   #subjectOf(path: string): string {
@@ -334,7 +334,7 @@ export class EntityRecords implements Described {
    */
   async #fence([kept]: readonly CachedRecord[]): Promise<void> {
     if (kept === undefined) return;
-    await this.#store.append([toMessage(this.#subject, kept.record, kept.sequence)], { kind: "upkeep" });
+    await this.#store.append([this.#toMessage(kept.record, kept.sequence)], { kind: "upkeep" });
   }
 
   #keep(kept: CachedRecord): void {
@@ -344,8 +344,7 @@ export class EntityRecords implements Described {
     this.#version++;
     const [topic] = splitSubscription(path) ?? [];
     if (topic === undefined) return;
-    const siblings = this.#byTopic.get(topic) ?? new Set<string>();
-    this.#byTopic.set(topic, siblings.add(path));
+    this.#byTopic.getOrInsertComputed(topic, () => new Set()).add(path);
   }
 
   #forget(path: string): void {
@@ -355,18 +354,4 @@ export class EntityRecords implements Described {
     const [topic] = splitSubscription(path) ?? [];
     if (topic !== undefined) this.#byTopic.get(topic)?.delete(path);
   }
-}
-
-/** @param last the sequence of the record that it replaces, 0 for none */
-function toMessage(prefix: string, record: EntityRecord, last: number): NewMessage {
-  return {
-    subject: `${prefix}.${tokenOf(pathOf(record.path))}`,
-    headers: replacing(last),
-    payload: Buffer.from(JSON.stringify(record)),
-  };
-}
-
-function compare(one: string, other: string): number {
-  if (one === other) return 0;
-  return one < other ? -1 : 1;
 }

@@ -15,6 +15,10 @@ export interface MatchedRule extends Rule {
   readonly filterError?: unknown;
 }
 
+export function describeRuleError({ name }: RuleDescription, error: unknown): string {
+  return `${error instanceof Error ? error.message : String(error)} (rule '${name}')`;
+}
+
 export class Subscription {
   readonly #queue: Queue;
   readonly #target: Target;
@@ -59,12 +63,7 @@ export class Subscription {
 
   #changed(message: Message, { act, filterError, description }: MatchedRule, route: Route): readonly NewMessage[] {
     const failed = (letter: Message, reason: string, error: unknown): readonly NewMessage[] =>
-      this.#deadLetter(
-        letter,
-        reason,
-        `${error instanceof Error ? error.message : String(error)} (rule '${description.name}')`,
-        route,
-      );
+      this.#deadLetter(letter, reason, describeRuleError(description, error), route);
     if (filterError !== undefined) return failed(message, "FilterException", filterError);
     if (act === undefined) return [];
     try {

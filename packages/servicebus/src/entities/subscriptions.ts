@@ -73,7 +73,8 @@ export class Subscriptions {
   }
 }
 
-function evaluate(rule: Rule, message: Message): MatchedRule | undefined {
+/** Undefined if the rule does not match. */
+export function evaluate(rule: Rule, message: Message): MatchedRule | undefined {
   try {
     return rule.matches(message) ? rule : undefined;
   } catch (filterError) {

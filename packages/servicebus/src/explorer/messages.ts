@@ -31,6 +31,7 @@ import { toRest } from "../rest/message.ts";
 import { applyEdit } from "./edit.ts";
 
 const CHANGED = "a receiver or another move has changed them meanwhile";
+const LOCKED = "a receiver has locked them";
 const BATCH_MESSAGES = 200;
 /** A batch is stored within this time after it was read, or never. */
 const BATCH_TIMEOUT_MS = 20_000;
@@ -78,8 +79,10 @@ export class EntityExplorer implements QueueExplorer {
       throw new ExplorerError("invalid", "a Service Bus message can move only to a queue, topic or subscription");
     if (target.kind === "queue" && (await this.#entities.read(this.#resolve(target.name))) === undefined)
       throw new ExplorerError("not-found", missing(target.name));
+    const tally = new MoveTally(selection, options);
     const plan: Planner = (entry) => {
       if (entry.record?.state === "moved") return undefined;
+      tally.see(entry.stored.sequence);
       const message = messageOf(entry);
       const browsed = this.#toBrowsed(entry, message);
       if (!isSelected(browsed, selection)) return undefined;
@@ -87,8 +90,9 @@ export class EntityExplorer implements QueueExplorer {
       const edited = edit ? editing(() => applyEdit(message, browsed.properties, edit)) : message;
       return this.#copiesOf(edited, browsed, target);
     };
-    const tally = new MoveTally(options);
     if (selection.looping === true) return await this.#moveLooping(queue, selection, plan, tally);
+    // A receiver that repairs dead letters would process a moved one twice.
+    const sparesLocked = queue.deadLetters === undefined && target.kind !== "discard";
     const first = firstOf(selection);
     const last = await this.#count(plan, first, selection.count ?? selection.sequences?.size, tally);
     tally.phase = "moving";
@@ -97,7 +101,7 @@ export class EntityExplorer implements QueueExplorer {
       for await (const batch of this.#batches(first, last)) {
         await this.#store.catchUp();
         if (!tally.proceed()) break;
-        await this.#transfer(queue, batch, plan, tally);
+        await this.#transfer(queue, batch, plan, tally, { sparesLocked });
       }
     } catch (error) {
       throw tally.failure(error);
@@ -188,19 +192,28 @@ export class EntityExplorer implements QueueExplorer {
     return last;
   }
 
-  async #transfer(queue: Queue, batch: readonly Entry[], plan: Planner, tally: MoveTally): Promise<void> {
+  async #transfer(
+    queue: Queue,
+    batch: readonly Entry[],
+    plan: Planner,
+    tally: MoveTally,
+    { sparesLocked }: { readonly sparesLocked: boolean },
+  ): Promise<void> {
     const before = performance.now() + BATCH_TIMEOUT_MS;
-    const steps = batch.flatMap((entry) => {
+    const selected = batch.flatMap((entry) => {
       const copies = plan(entry);
       return typeof copies === "object" ? { ...entry, copies } : [];
     });
-    tally.passed += batch.length - steps.length;
+    const locked = sparesLocked ? await queue.lockedAmong(selected.map(({ stored }) => stored.sequence)) : undefined;
+    const steps = selected.filter(({ stored }) => locked?.has(stored.sequence) !== true);
+    for (let left = selected.length - steps.length; left > 0; left--) tally.skipCounted(LOCKED);
+    tally.passed += batch.length - selected.length;
     const store = async (part: typeof steps): Promise<void> => {
       if (part.length === 0 || (await this.#commit(queue, part, before, tally))) return;
       if (part.length > 1) {
         await store(part.slice(0, part.length >> 1));
         await store(part.slice(part.length >> 1));
-      } else tally.skip(CHANGED);
+      } else tally.skipCounted(CHANGED);
     };
     await this.#delete(
       queue,
@@ -299,7 +312,7 @@ export class EntityExplorer implements QueueExplorer {
       content_type: contentType,
       time_to_live: message.header?.ttl === undefined ? undefined : system.TimeToLive,
       scheduled_enqueue_time: system.ScheduledEnqueueTimeUtc,
-      delivery_count: queue?.deliveriesOf(stored.sequence, message, record),
+      delivery_count: queue?.deliveriesOf(message, record),
       headers: headers.length === 0 ? undefined : Object.fromEntries(headers),
     };
     return {

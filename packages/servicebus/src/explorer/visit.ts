@@ -1,10 +1,12 @@
 // Opens the Service Bus streams for a short-lived program, which serves no clients and does no background work.
+
 import type { NatsConnections } from "@amqp/jetstream/internal";
 import { Entities } from "../entities/entities.ts";
 import { EntityRecords } from "../entities/records.ts";
+import { cacheOf } from "../nats/cache-names.ts";
 import { listNamespaceStreams } from "../nats/namespace-list.ts";
 import { Store, type StoreOptions } from "../nats/store.ts";
-import { type ExploredStream, Explorer, type ServiceBusExplorer } from "./explorer.ts";
+import { type ExploredStream, ServiceBusExplorer } from "./explorer.ts";
 
 /** `connect` opens the connections for a namespace's own stream. */
 export async function visitEntities<T>(
@@ -15,7 +17,7 @@ export async function visitEntities<T>(
   const open = async (given: StoreOptions): Promise<ExploredStream> => {
     const store = new Store({ ...given, visits: true });
     const records: EntityRecords = new EntityRecords(store, (path) => entities.update(path));
-    const entities = new Entities(records, { store, log: options.log });
+    const entities = new Entities(records, store);
     closers.push(
       () => store.close(),
       () => entities.close(),
@@ -35,7 +37,7 @@ export async function visitEntities<T>(
         own.get(namespace) ??
         options.connect().then((pair) => {
           closers.push(() => pair.close());
-          const tenant = { root, announcements: "", tags: undefined };
+          const tenant = { root, announcements: cacheOf(options.owner?.bucket, root), tags: undefined };
           return open({ ...options, publishing: pair.publishing, delivering: pair.delivering, stream, tenant });
         });
       own.set(namespace, opening);
@@ -46,7 +48,7 @@ export async function visitEntities<T>(
       for (const namespace of listed.keys()) streams.push(await of(namespace));
       return streams;
     };
-    return await use(new Explorer({ of, all }));
+    return await use(new ServiceBusExplorer({ of, all }));
   } finally {
     for (const close of closers.reverse()) await close();
   }

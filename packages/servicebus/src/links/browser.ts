@@ -78,15 +78,11 @@ export class Browser implements OutgoingLink {
   /** Converts a stored message for the browser. Undefined for a message that no consumer would get. */
   async #show(stored: StoredMessage): Promise<Message | undefined> {
     const queue = this.#queue;
-    const isExpired =
-      queue.deadLetters !== undefined &&
-      this.#store.clock.now() >= queue.expiryOf(readMessage(stored.payload), stored.time);
-    if (isExpired || stored.subject.startsWith(queue.scheduled)) return undefined;
+    if (queue.isExpired(readMessage(stored.payload), stored.time) || stored.subject.startsWith(queue.scheduled))
+      return undefined;
     const record = await queue.records.readIfKnown(stored.sequence);
-    const octets =
-      record?.state === "deferred"
-        ? undefined
-        : await show(queue, stored, record !== undefined, queue.options.timeToLive);
+    if (record?.state === "deferred") return undefined;
+    const octets = show(queue, stored, record, queue.timeToLiveAt(stored.time));
     return octets && readMessage(octets);
   }
 

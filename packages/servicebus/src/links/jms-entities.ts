@@ -43,7 +43,8 @@ import type { Store } from "../nats/store.ts";
 
 const PLAIN_NAME = /^[\w.-]{0,100}$/;
 
-interface Namespace {
+/** The parts that serve one namespace. */
+export interface Namespace {
   readonly entities: Entities;
   readonly records: EntityRecords;
   readonly exchanges: TopicExchanges;
@@ -256,9 +257,8 @@ export class JmsEntities {
   /** Checks whether a link on any gateway keeps the entity. Also true if a silent gateway may keep the entity. */
   async #mayBeKept(path: string, except?: Link, terms: QuestionTerms = { graceMs: RETURN_GRACE_MS }): Promise<boolean> {
     const { entities, store } = this.#shared;
-    return (
-      entities.keepers.has(this.#stored(path), except) || (await store.isKept(this.#stored(path), terms)) !== false
-    );
+    const stored = this.#stored(path);
+    return entities.keepers.has(stored, except) || (await store.announcements?.isKept(stored, terms)) !== false;
   }
 
   #require(path: string, right: Right): void {

@@ -86,8 +86,9 @@ export function openManagement(options: ManagementOptions): RequestNode {
   };
 }
 
-/** The client's sessions that a request keeps busy: the one that it names, or all. */
-function sessionsOf({ body }: Request, { node, connection }: ManagementOptions): readonly Session[] {
+/** The client's sessions that a request keeps busy: the one that it names, or all. A sender's request keeps none. */
+function sessionsOf({ operation, body }: Request, { node, connection }: ManagementOptions): readonly Session[] {
+  if (OPERATIONS[operation] === scheduleMessage || OPERATIONS[operation] === cancelScheduledMessage) return [];
   const held = node.sessions?.heldBy(connection) ?? [];
   const isMap = typeof body === "object" && body !== null && "type" in body && body.type === "map";
   const named = isMap ? textOf(lookup(body.value, "session-id"))?.toLowerCase() : undefined;
@@ -164,7 +165,6 @@ async function run({ operation: name, body, transaction }: Request, options: Man
     signal,
     store,
     target,
-    options: node.settings.options,
     isTopic: node.queue === undefined,
     enlist:
       transaction &&

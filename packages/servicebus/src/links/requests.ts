@@ -58,15 +58,14 @@ export class AnswerLinks {
 }
 
 /** A reply link. Answers wait for its credit. */
-export class AnswerLink implements OutgoingLink {
+export class AnswerLink extends Answers implements OutgoingLink {
   readonly node: string;
   readonly #link: Sender;
   readonly #ended: () => void;
-  readonly #answers: Answers;
 
   constructor(link: Sender, node: string, ended: () => void) {
+    super(link);
     this.#link = link;
-    this.#answers = new Answers(link);
     this.node = node;
     this.#ended = ended;
   }
@@ -81,19 +80,10 @@ export class AnswerLink implements OutgoingLink {
     return this.#link.session;
   }
 
-  /** See {@link Answers.send}. */
-  send(answer: Uint8Array, onSent: () => void): void {
-    this.#answers.send(answer, onSent);
-  }
-
-  credited(): void {
-    this.#answers.credited();
-  }
-
   outcome(): void {}
 
   detached(): void {
-    this.#answers.drop();
+    this.drop();
     this.#ended();
   }
 }

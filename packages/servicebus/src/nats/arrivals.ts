@@ -57,8 +57,7 @@ export class SessionArrivals {
    * listener.
    */
   listen(subject: string, listener: Listener): () => void {
-    const listeners = this.#listeners.get(subject) ?? new Set();
-    this.#listeners.set(subject, listeners.add(listener));
+    const listeners = this.#listeners.getOrInsertComputed(subject, () => new Set()).add(listener);
     return () => {
       if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(subject);
     };

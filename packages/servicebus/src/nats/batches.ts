@@ -18,6 +18,8 @@ import {
 import { atMost, sleep } from "@amqp/util";
 import { WRITE_RULES, type WriteKind } from "./write-kinds.ts";
 
+export const EMPTY: Uint8Array = new Uint8Array(0);
+
 /** A message to be stored. */
 export interface NewMessage {
   readonly subject: string;
@@ -62,6 +64,17 @@ export function ttlHeader(milliseconds: number): string {
  */
 export function replacing(last: number): Readonly<Record<string, string>> {
   return { "Nats-Expected-Last-Subject-Sequence": String(last), ...(last > 0 && { "Nats-Rollup": "sub" }) };
+}
+
+/** A message that replaces whichever one its subject has. Without `ttlMs` it does not expire. */
+export function toLatest(subject: string, payload: Uint8Array = EMPTY, ttlMs?: number): NewMessage {
+  const headers = { "Nats-Rollup": "sub", ...(ttlMs !== undefined && { "Nats-TTL": ttlHeader(ttlMs) }) };
+  return { subject, headers, payload };
+}
+
+/** A message that only acts by being stored, and then expires. */
+export function toTransient(subject: string, headers?: NewMessage["headers"]): NewMessage {
+  return { subject, headers: { ...headers, "Nats-TTL": "1s" }, payload: EMPTY };
 }
 
 /** When messages may be stored. */
@@ -286,11 +299,7 @@ export class Batches {
   }
 
   readonly #barrier: Barrier = async () => {
-    const message = {
-      subject: this.#options.barrierSubject,
-      headers: { "Nats-TTL": "1s" },
-      payload: new Uint8Array(0),
-    };
+    const message = toTransient(this.#options.barrierSubject);
     const write: Write = { messages: [message], before: Number.POSITIVE_INFINITY, kind: "record" };
     return typeof (await this.#write([write], undefined)) === "number";
   };

@@ -3,7 +3,7 @@
 
 import type { Gateways } from "@amqp/core/ports";
 import { Code, JetStreamError } from "@amqp/jetstream";
-import { atMost, atMostUntil } from "@amqp/util";
+import { atMostUntil, within } from "@amqp/util";
 
 /** A gateway that needs longer for a change stops routing, so that the change need not wait for it. */
 const APPLY_TIMEOUT_MS = 2_500;
@@ -53,15 +53,8 @@ export class Freshness {
 
   /** Resolves when nothing is routed by the record's earlier version any more. Never rejects. */
   async apply(path: string | undefined): Promise<void> {
-    let isApplied = false;
-    const reading = this.#read(path).then(
-      () => {
-        isApplied = true;
-      },
-      () => undefined,
-    );
-    await atMost(APPLY_TIMEOUT_MS, reading);
-    if (!isApplied) this.invalidate();
+    const reading = this.#read(path).then(() => true);
+    if (!(await within(APPLY_TIMEOUT_MS, reading).catch(() => false))) this.invalidate();
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 // The bytes of a journal (journal.ts): the length of an index, the index as JSON, and the payloads. A payload that
 // several messages share is written once, and so is the end that a payload has in common with the one before it, which
 // is usually the body.
-import type { NewMessage } from "./batches.ts";
+import { EMPTY, type NewMessage } from "./batches.ts";
 
 interface Index {
   readonly subjects: readonly string[];
@@ -14,7 +14,6 @@ interface Index {
 }
 
 const LENGTH_BYTES = 4;
-const EMPTY = new Uint8Array(0);
 
 export function encodeJournal(messages: readonly NewMessage[]): Buffer {
   const subjects = new Map<string, number>();

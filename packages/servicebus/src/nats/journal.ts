@@ -45,8 +45,7 @@ export class BatchOverflowError extends RangeError {}
 const MAX_BATCH_BYTES: number = 32 * 1024 * 1024;
 const STEP_BYTES: number = 4 * 1024 * 1024;
 const RETRY_DELAY_MS = 100;
-/** Hides a journal from earlier releases, which would store its messages without their headers. */
-const WITH_HEADERS = ".headers";
+/** A stored journal whose messages have headers may end in `.headers`. */
 const CURSOR_SUBJECT = /\.\$journal\.[^.]+(\.headers)?$/;
 
 export class Journal {
@@ -73,8 +72,7 @@ export class Journal {
   async append(messages: readonly NewMessage[], terms: Terms): Promise<number | undefined> {
     const { root, largest, maxBatchMessages } = this.#store;
     const copies = messages.filter(isCopy);
-    const suffix = copies.some(({ headers }) => headers) ? WITH_HEADERS : "";
-    const subject = `${root}.$journal.${randomBytes(12).toString("hex")}${suffix}`;
+    const subject = `${root}.$journal.${randomBytes(12).toString("hex")}`;
     const bytes = encodeJournal(copies);
     const parts = Array.from({ length: Math.ceil(bytes.length / largest) }, (_, part) => ({
       subject: `${subject}.${part}`,

@@ -3,7 +3,7 @@ import { CodecError, Message } from "@amqp/codec10";
 import { type Browser, ROLLUP_HEADER, rollupIn, type Stream } from "@amqp/jetstream/internal";
 import { readMessage, timeToLive } from "../message.ts";
 
-/** Milliseconds, or `none`. Messages of earlier releases and of other NATS clients lack it. */
+/** Milliseconds, or `none`. A stored message may lack it, as those of other NATS clients do. */
 const TTL_HEADER = "Sb-Ttl";
 const NO_TTL = "none";
 /** The most that the header adds to a message. */

@@ -1,13 +1,11 @@
 // Marks make a write idempotent. A mark is a message that expects to be the first on its subject, and is stored in one
 // batch with the messages that carry it. A message whose mark already exists is a duplicate, and is left out.
-import { type NewMessage, ttlHeader } from "./batches.ts";
-
-const NO_BYTES = new Uint8Array(0);
+import { EMPTY, type NewMessage, ttlHeader } from "./batches.ts";
 
 /** Creates a mark on `subject` that expires after `expiry` milliseconds. */
 export function toMark(subject: string, expiry: number): NewMessage {
   const headers = { "Nats-Expected-Last-Subject-Sequence": "0", "Nats-TTL": ttlHeader(expiry) };
-  return { subject, headers, payload: NO_BYTES };
+  return { subject, headers, payload: EMPTY };
 }
 
 /** Attaches a mark to the messages, so that none is stored if the mark exists. */

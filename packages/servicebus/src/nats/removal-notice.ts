@@ -1,7 +1,7 @@
 // Tells all gateways that an operator or a reset has deleted messages, which may have been locked. NATS cannot say
 // whether a message exists without sending its body, so a renewal reads its message only after a new notice.
 
-import { ttlHeader } from "./batches.ts";
+import { EMPTY, toLatest } from "./batches.ts";
 import type { Store } from "./store.ts";
 
 /** Longer than any lock. */
@@ -11,9 +11,7 @@ const NOTICE_TTL_MS = 360_000;
  * Stores a notice, after the deletions. Never rejects: without it, the holder learns of the removal when it settles.
  */
 export async function noteRemoval(store: Store): Promise<void> {
-  const headers = { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(NOTICE_TTL_MS) };
-  const notice = { subject: subjectIn(store), headers, payload: new Uint8Array(0) };
-  await store.append([notice], { kind: "record" }).catch(() => undefined);
+  await store.append([toLatest(subjectIn(store), EMPTY, NOTICE_TTL_MS)], { kind: "record" }).catch(() => undefined);
 }
 
 /** The stream sequence of the latest notice; 0 if there is none. */

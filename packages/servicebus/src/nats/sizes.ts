@@ -7,6 +7,7 @@ import type { StreamState } from "@amqp/core/ports";
 import { KeyedMutex } from "@amqp/util";
 import { tokenIn } from "../descriptions/addresses.ts";
 import { type Listed, type ListedRange, PAGE_MESSAGES } from "./listing.ts";
+import type { CountedStore } from "./prepaid.ts";
 
 const MAX_ERROR_RATIO = 0.04;
 /** Bounds the memory for deleted messages, if all have one size. */
@@ -15,11 +16,8 @@ const MAX_DELETED_RATIO = 0.5;
 const MAX_RECOUNTED_QUEUES = 8;
 
 /** The members of `Store` that a measurement uses. */
-export interface MeasuredStore {
-  readonly root: string;
+export interface MeasuredStore extends CountedStore {
   state(): Promise<Pick<StreamState, "lastSequence" | "messages" | "bytes">>;
-  subjects(filter: string): Promise<ReadonlyMap<string, number>>;
-  count(filter: string): Promise<number>;
   list(filter: string, range: ListedRange): AsyncIterable<readonly Listed[]>;
 }
 
@@ -47,6 +45,7 @@ export class Sizes {
   #pages: readonly Page[] = [];
   #listedUpTo = 0;
   #bytes: ReadonlyMap<string, number> = new Map();
+  #counts: ReadonlyMap<string, number> = new Map();
   /** The messages that the latest measurement has found. */
   #found: Tallies = new Map();
 
@@ -62,6 +61,11 @@ export class Sizes {
     return this.#bytes.get(token) ?? 0;
   }
 
+  /** Like {@link of}, for the number of messages. */
+  messagesOf(token: string): number {
+    return this.#counts.get(token) ?? 0;
+  }
+
   /**
    * Like {@link of}, less the most that can have been deleted since. Its cost does not grow with the backlog, unlike a
    * measurement's.
@@ -72,7 +76,7 @@ export class Sizes {
     const own = [...this.#found].filter(([each]) => each === token || each.startsWith(`${token}$`));
     const { lastSequence: upTo, messages } = await this.#store.state();
     if (measured !== undefined && upTo - messages === measured.lastSequence - measured.messages) return this.of(token);
-    const counts = own.length > MAX_RECOUNTED_QUEUES ? await this.#countAll() : undefined;
+    const counts = own.length > MAX_RECOUNTED_QUEUES ? await countByToken(this.#store) : undefined;
     const newer = counts && sum(await this.#list({ above, upTo }));
     const sizes = own.map(async ([each, { count, bytes, smallest, largest }]) => {
       const filter = `${this.#store.root}.${each}.m.>`;
@@ -98,16 +102,8 @@ export class Sizes {
     return callers;
   };
 
-  async #countAll(): Promise<ReadonlyMap<string, number>> {
-    const { root } = this.#store;
-    const counts = new Map<string, number>();
-    for (const [subject, count] of await this.#store.subjects(`${root}.*.m.>`))
-      increase(counts, tokenIn(root, subject), count);
-    return counts;
-  }
-
   async #measure(lastSequence: number): Promise<void> {
-    const counts = await this.#countAll();
+    const counts = await countByToken(this.#store);
     // A stream that has lost data uses sequences again.
     if (lastSequence < this.#listedUpTo) {
       this.#pages = [];
@@ -128,17 +124,20 @@ export class Sizes {
     }
     this.#pages = joined([...pages, ...added]);
     this.#listedUpTo = added.at(-1)?.upTo ?? this.#listedUpTo;
-    const bytes = new Map<string, number>();
+    const [bytes, messages] = [new Map<string, number>(), new Map<string, number>()];
     this.#found = new Map();
     for (const [token, total] of totals) {
       const size =
         total.count === 0 ? 0 : Math.round(total.bytes * Math.min(1, (counts.get(token) ?? 0) / total.count));
       if (size > 0)
         this.#found.set(token, { ...total, count: Math.min(total.count, counts.get(token) ?? 0), bytes: size });
-      for (let end = token.length; end > 0; end = token.lastIndexOf("$", end - 1))
+      for (let end = token.length; end > 0; end = token.lastIndexOf("$", end - 1)) {
         increase(bytes, token.slice(0, end), size);
+        increase(messages, token.slice(0, end), counts.get(token) ?? 0);
+      }
     }
     this.#bytes = bytes;
+    this.#counts = messages;
   }
 
   async #list(range: ListedRange, filter: string = `${this.#store.root}.*.m.>`): Promise<readonly Page[]> {
@@ -152,6 +151,14 @@ export class Sizes {
     }
     return pages;
   }
+}
+
+/** The number of stored messages by subject token. */
+export async function countByToken(store: CountedStore): Promise<ReadonlyMap<string, number>> {
+  const counts = new Map<string, number>();
+  for (const [subject, count] of await store.subjects(`${store.root}.*.m.>`))
+    increase(counts, tokenIn(store.root, subject), count);
+  return counts;
 }
 
 /** Whether it matters which of the listed messages are the `remaining` ones. */

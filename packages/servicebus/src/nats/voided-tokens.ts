@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import type { MessageQuery, StoredMessage } from "@amqp/jetstream/internal";
 import { KeyedMutex, type Lifetime } from "@amqp/util";
-import { type NewMessage, type Terms, ttlHeader } from "./batches.ts";
+import { type NewMessage, type Terms, toLatest } from "./batches.ts";
 import { randomPartOf, sequenceOf } from "./lock-tokens.ts";
 
 /** Twice the longest lock. */
@@ -68,7 +68,7 @@ export class VoidedTokens {
   /** Looks a token up in the lists of all gateways, including those that have ended. */
   async stateOf(token: Buffer): Promise<TokenState> {
     const states = [stateIn(this.#encode(), token)];
-    for (let seq = 1; !states.includes("void"); ) {
+    for (let seq = 1; !states.includes("void");) {
       const stored = await this.#store.get({ seq, next_by_subj: `${this.#store.root}.$voided.*` });
       if (stored === undefined) return states.includes("doubtful") ? "doubtful" : "valid";
       states.push(stateIn(Buffer.from(stored.payload), token));
@@ -99,8 +99,7 @@ export class VoidedTokens {
   readonly #writeOnce = async (callers: readonly undefined[]): Promise<readonly boolean[]> => {
     const { root, lifetime } = this.#store;
     this.#cancelRetry?.();
-    const headers = { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(RETENTION_MS) };
-    const list = { subject: `${root}.$voided.${this.#id}`, headers, payload: this.#encode() };
+    const list = toLatest(`${root}.$voided.${this.#id}`, this.#encode(), RETENTION_MS);
     const version = await this.#store.append([list], { kind: "upkeep" }).catch(() => undefined);
     if (version === undefined && this.#entries.size > 0)
       this.#cancelRetry = lifetime.after(RETRY_DELAY_MS, () => void this.#write());

@@ -3,7 +3,6 @@
 import { type Entries, elements, lookup, type Outcome, textOf, type Value } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream";
 import type { Right } from "../descriptions/authorization-rules.ts";
-import type { EntityOptions } from "../descriptions/description.ts";
 import type { SubscriptionRules } from "../entities/subscription-rules.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "../queue/held-message.ts";
@@ -23,7 +22,6 @@ export interface Answer {
 /** The entity whose $management is asked. */
 export interface Entity {
   readonly store: Store;
-  readonly options: EntityOptions;
   readonly isTopic: boolean;
   /** Aborts when the client has gone. An operation checks it before its first write. */
   readonly signal: AbortSignal | undefined;

@@ -1,10 +1,12 @@
 // Looks at messages without locking them, in the order of their sequence numbers: active, deferred and scheduled ones.
 // A topic has only scheduled ones.
+
 import { Message, typed, type Value } from "@amqp/codec10";
 import type { StoredMessage } from "@amqp/jetstream";
 import { MessageState } from "../annotations.ts";
 import { isSessionId, readMessage, SESSION_ID_TOO_LONG, toDelivered } from "../message.ts";
 import type { Queue } from "../queue/queue.ts";
+import type { MessageRecord } from "../queue/records.ts";
 import { BadArgument, OK, type Operation } from "./operation.ts";
 
 /** Messages of one answer. */
@@ -16,7 +18,7 @@ const TARGET_REPLY_BYTES = 1024 * 1024;
 export const peekMessage: Operation = {
   right: "Listen",
   async run(body, entity) {
-    const { store, target, options } = entity;
+    const { store, target } = entity;
     const queue = entity.isTopic ? undefined : entity.queue;
     let from = body.number("from-sequence-number");
     const count = Math.min(body.number("message-count", 1), store.tier ? MAX_TIER_PEEK_MESSAGES : MAX_PEEK_MESSAGES);
@@ -32,13 +34,14 @@ export const peekMessage: Operation = {
       let found: readonly StoredMessage[] = [];
       for (const filter of filters) if (found.length === 0) found = await store.browse(filter, from, count);
       if (found.length === 0) return { status: 204, description: "there are no messages from that sequence number on" };
-      const recorded = await queue?.records.listAmong(found.map(({ sequence }) => sequence));
-      // Azure shows the time to live that was sent, until the message is delivered or dead-lettered.
-      const timeToLive =
-        queue !== undefined && queue.deadLetters === undefined ? options.timeToLive : Number.POSITIVE_INFINITY;
+      await queue?.records.listAmong(found.map(({ sequence }) => sequence));
       for (const stored of found) {
         from = stored.sequence + 1;
-        const message = await show(queue, stored, recorded?.has(stored.sequence) === true, timeToLive);
+        // Azure shows the time to live that was sent, until the message is delivered or dead-lettered.
+        const isLetter = queue !== undefined && queue.deadLetters === undefined;
+        const timeToLive = isLetter ? queue.timeToLiveAt(stored.time) : Number.POSITIVE_INFINITY;
+        const record = await queue?.records.readIfKnown(stored.sequence);
+        const message = show(queue, stored, record, timeToLive);
         if (message === undefined) continue;
         const shown = omitsBody ? Buffer.from(new Message(message).slice("header", "application-properties")) : message;
         messages.push(typed("map", [["message", shown]]));
@@ -51,13 +54,12 @@ export const peekMessage: Operation = {
 };
 
 /** Encodes a stored message for a peek. Undefined for a message that was moved and awaits deletion. */
-export async function show(
+export function show(
   queue: Queue | undefined,
   { subject, sequence, time, payload }: StoredMessage,
-  isRecorded: boolean,
+  record: MessageRecord | undefined,
   timeToLive: number,
-): Promise<Uint8Array | undefined> {
-  const record = isRecorded ? await queue?.records.read(sequence) : undefined;
+): Uint8Array | undefined {
   if (record?.state === "moved") return undefined;
   const isScheduled = queue === undefined || subject.startsWith(queue.scheduled);
   const state = isScheduled
@@ -66,7 +68,7 @@ export async function show(
       ? MessageState.DEFERRED
       : MessageState.ACTIVE;
   const message = readMessage(payload);
-  const deliveryCount = queue?.deliveriesOf(sequence, message, record) ?? 0;
+  const deliveryCount = queue?.deliveriesOf(message, record) ?? 0;
   const facts = {
     sequence,
     time,

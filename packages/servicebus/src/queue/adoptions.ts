@@ -8,22 +8,18 @@ import { silentHolder, unconfirmedRenewal } from "../nats/holders.ts";
 import { hasStamp, sequenceOf, stampOf } from "../nats/lock-tokens.ts";
 import type { Store } from "../nats/store.ts";
 import { HeldMessage, type SourceQueue } from "./held-message.ts";
-import type { Leases } from "./leases.ts";
-import type { LeasedLock, LockLeases } from "./lock-leases.ts";
+import type { LeasedLock } from "./lock-leases.ts";
 import type { MessageRecord } from "./records.ts";
 import type { PlannedQueue } from "./settlement-plans.ts";
 
 /** The members of `Queue` that an adoption uses. */
 interface AdoptingQueue extends PlannedQueue, SourceQueue {
-  readonly subject: string;
-  readonly leases: Leases;
-  readonly lockLeases: LockLeases;
   open(): Promise<void>;
   find(token: Uint8Array): HeldMessage | undefined;
   hold(held: HeldMessage, since: number): void;
   mayBeHeld(sequences: readonly number[]): Promise<ReadonlySet<number>>;
-  expiryOf(message: Message, time: number): number;
-  deliveriesOf(sequence: number, message: Message, record: MessageRecord | undefined): number;
+  isExpired(message: Message, time: number): boolean;
+  deliveriesOf(message: Message, record: MessageRecord | undefined): number;
 }
 
 /** The private state of a queue that an adoption needs. */
@@ -59,6 +55,11 @@ export class Adoptions {
     );
   }
 
+  /** Finds a lock of this gateway. An adoption that is under way already keeps the others off, so it is awaited. */
+  find(token: Buffer): Promise<HeldMessage | undefined> {
+    return this.#turns.run(`${sequenceOf(token)}`, async () => this.#queue.find(token));
+  }
+
   async #adopt(token: Buffer, { isHandedOver }: Handover): Promise<HeldMessage | undefined> {
     const queue = this.#queue;
     const sequence = sequenceOf(token);
@@ -78,12 +79,11 @@ export class Adoptions {
     const version = isLeased ? leased.recordVersion : (record?.version ?? 0);
     if (record?.state === "moved" || !hasStamp(token, isDeferred ? 0 : stampOf(stored.time, version))) return undefined;
     const message = readMessage(stored.payload);
-    const isExpired =
-      !isDeferred && queue.deadLetters !== undefined && this.#store.clock.now() >= queue.expiryOf(message, stored.time);
+    const isExpired = !isDeferred && queue.isExpired(message, stored.time);
     // Once its lock has ended, a sweep may be removing an expired message.
     if (isExpired && !isHandedOver && !(await queue.mayBeHeld([sequence])).has(sequence)) return undefined;
     const since = performance.now();
-    const deliveryCount = queue.deliveriesOf(sequence, message, record);
+    const deliveryCount = queue.deliveriesOf(message, record);
     const held = new HeldMessage(queue, sequence, deliveryCount, undefined, since, token);
     held.recordVersion = version;
     let isAdopted = false;

@@ -1,15 +1,16 @@
 // Decides where a queue's incoming messages are stored, and republishes stored messages that would otherwise be
 // stranded: those enqueued before forwarding was set, dead letters whose target was away, and those that the consumer
 // has skipped.
+
 import { fields, type Message } from "@amqp/codec10";
 import { TRANSFER_SUFFIX, withoutNamespace } from "../descriptions/addresses.ts";
-import type { QueueOptions } from "../descriptions/description.ts";
 import { MAX_FORWARD_HOPS } from "../descriptions/forwarding.ts";
 import { readMessage, toDeadLetter, withProperties } from "../message.ts";
 import { type NewMessage, ttlHeader } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
+import { withFitting } from "./cut-details.ts";
 import { type DeadLetterReason, sessionFailure } from "./dead-letter-reason.ts";
-import type { Records } from "./records.ts";
+import type { PlannedQueue } from "./settlement-plans.ts";
 import { type Route, routed, type Target } from "./target.ts";
 
 /** The record of a republished message must outlive another gateway's attempt to republish the same message. */
@@ -21,24 +22,20 @@ const HOP_LIMIT_REASON = "MaxTransferHopCountExceeded";
 class NotForwarded extends Error {}
 
 /** The members of `Queue` that forwarding uses. */
-interface ForwardingQueue extends Target {
-  readonly options: QueueOptions;
-  readonly deadLetters: Target | undefined;
+interface ForwardingQueue extends Omit<Target, "options">, PlannedQueue {
   readonly transferDeadLetters: Target | undefined;
-  readonly subject: string;
-  readonly records: Records;
-  readonly active: string;
 }
 
-interface ForwardingContext {
+export interface QueueContext {
   readonly store: Store;
+  /** Finds a forwarding target; undefined if the entity does not exist or is disabled. */
   find(path: string): Target | undefined;
 }
 
 export class Forwarding {
   readonly #queue: ForwardingQueue;
   readonly #store: Store;
-  readonly #context: ForwardingContext;
+  readonly #context: QueueContext;
   /** The last pass did not finish, or scheduled messages may have become active since. */
   #mayForward = false;
   /** Resolves when the passes started so far have ended. */
@@ -46,7 +43,7 @@ export class Forwarding {
   /** Highest sequence already checked for skipped messages. */
   #checkedSequence = 0;
 
-  constructor(queue: ForwardingQueue, context: ForwardingContext) {
+  constructor(queue: ForwardingQueue, context: QueueContext) {
     this.#queue = queue;
     this.#store = context.store;
     this.#context = context;
@@ -104,7 +101,7 @@ export class Forwarding {
     };
   }
 
-  /** The dead letter to store for a message that cannot be enqueued. The reason is omitted if it does not fit. */
+  /** The dead letter to store for a message that cannot be enqueued. The reason is cut if it does not fit. */
   undeliverable(
     message: Message,
     { reason, description }: DeadLetterReason,
@@ -112,8 +109,8 @@ export class Forwarding {
     into: Target = this.#queue.deadLetters ?? this.#queue,
   ): readonly NewMessage[] {
     const why = fields({ DeadLetterReason: reason, DeadLetterErrorDescription: description });
-    const letter = toDeadLetter(message, this.#queue.name, 0, why);
-    const [first, ...others] = into.copies(letter.octets.length > this.#store.largest ? message : letter, route);
+    const letter = withFitting(why, this.#store.largest, (each) => toDeadLetter(message, this.#queue.name, 0, each));
+    const [first, ...others] = into.copies(letter ?? message, route);
     if (first === undefined) return [];
     // The copies may be planned several times, but are stored once.
     const onStored = (sequence: number): void => {
@@ -209,8 +206,8 @@ export class Forwarding {
       const moved = this.#queue.records.toMoved(sequence, record, { stored, lingers: true });
       const headers = { ...moved.headers, "Nats-TTL": ttlHeader(MOVED_RECORD_TTL_MS) };
       const message = readMessage(stored.payload);
-      const changed = withProperties(message, record?.changed ?? []);
-      const copies = this.#copiesOf(changed.octets.length > this.#store.largest ? message : changed);
+      const changed = withFitting(record?.changed ?? [], this.#store.largest, (each) => withProperties(message, each));
+      const copies = this.#copiesOf(changed ?? message);
       if ((await this.#store.append([{ ...moved, headers }, ...copies], { kind: "forward" })) === undefined)
         return false;
       if (copies.length === 0) this.#store.discarded(this.#queue.active, { reason: "unroutable", message });

@@ -1,10 +1,7 @@
-// The stored form of a message's lock. A lock normally exists only in its gateway's memory. It gets a lease when that
-// gateway stops or another one adopts it, because then no question to the gateways finds it reliably.
-//
-// Nothing deletes a lease. It names the version of its message's record, so any settlement voids it, also by an earlier
-// release. A reader must ask the gateways first: a stopping gateway stores its leases before it stops answering.
+// Nothing deletes a lease. It names the version of its message's record, so any settlement voids it. A reader must ask
+// the gateways first: a stopping gateway stores its leases before it stops answering.
 
-import { type NewMessage, ttlHeader } from "../nats/batches.ts";
+import { type NewMessage, toLatest } from "../nats/batches.ts";
 import type { Store } from "../nats/store.ts";
 import type { HeldMessage } from "./held-message.ts";
 import { LEASE_MARGIN_MS } from "./leases.ts";
@@ -89,9 +86,7 @@ export class LockLeases {
     held.leaseVersion ??= 0;
     const text = `${held.token.toString("hex")} ${Math.ceil(this.#store.clock.at(until))} ${held.recordVersion}`;
     return {
-      subject: `${this.#subject}.${held.sequence}`,
-      headers: { "Nats-Rollup": "sub", "Nats-TTL": ttlHeader(until - performance.now() + RETENTION_MS) },
-      payload: Buffer.from(text),
+      ...toLatest(`${this.#subject}.${held.sequence}`, Buffer.from(text), until - performance.now() + RETENTION_MS),
       onStored: (version) => {
         held.leaseVersion = version;
       },

@@ -8,13 +8,6 @@ export const SESSION_LOST = "com.microsoft:session-lock-lost";
 export const LOCK_LOST_TEXT =
   "The lock supplied is invalid. Either the lock expired, or the message has already been removed from the queue.";
 
-export interface Lock {
-  readonly token: Uint8Array;
-  readonly sequence: number;
-  /** The expiry, by the monotonic clock. */
-  readonly until: number;
-}
-
 interface Entry<Held> {
   readonly held: Held;
   /** The time at which the lock expires, by the monotonic clock. */
@@ -55,11 +48,6 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
     return [...this.#entries.values()].map(({ held }) => held);
   }
 
-  /** @param since a time no later than the start of JetStream's ack wait, by the monotonic clock */
-  add(held: Held, since: number = performance.now()): void {
-    this.#put(held, since);
-  }
-
   find(token: Uint8Array): Held | undefined {
     const entry = token.length === TOKEN_BYTES ? this.#entries.get(sequenceOf(token)) : undefined;
     if (entry === undefined || entry.deadline <= performance.now()) return undefined;
@@ -69,7 +57,7 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
   /** Restarts a lock; false if it has already ended. */
   renew(held: Held, since: number): boolean {
     if (!this.take(held)) return false;
-    this.#put(held, since);
+    this.add(held, since);
     return true;
   }
 
@@ -92,7 +80,8 @@ export class Locks<Held extends { readonly token: Uint8Array }> {
     return left.map(({ held }) => held);
   }
 
-  #put(held: Held, since: number): void {
+  /** @param since a time no later than the start of JetStream's ack wait, by the monotonic clock */
+  add(held: Held, since: number = performance.now()): void {
     const deadline = since + this.#durationMs;
     // An expired lock on the same message would keep its place in the order.
     this.#entries.delete(sequenceOf(held.token));

@@ -47,7 +47,7 @@ export class OrphanedLocks {
     const previous = attempts - 1;
     const unchangedMs = this.#store.clock.now() - (record?.time ?? time);
     if (previous === 0 || previous === record?.attempts || this.#hasReturned(sequence, previous)) return false;
-    if (unchangedMs < lockMs || !this.#store.hasLostGateway(unchangedMs)) return false;
+    if (unchangedMs < lockMs || !this.#store.announcements?.hasLostGateway(unchangedMs)) return false;
     const timeoutMs = lockMs * QUESTION_TIMEOUT_RATIO;
     return !(await this.#store.holders.isHeldElsewhere(this.#name, sequence, previous, timeoutMs));
   }

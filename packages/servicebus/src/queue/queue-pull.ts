@@ -10,32 +10,9 @@ export interface EndingPull extends Pull {
   finish(): Promise<void>;
 }
 
-export class QueuePull implements EndingPull {
-  readonly #pull: BriefPull;
-  readonly #removals: Removals;
-  readonly #flush: () => Promise<void>;
-
-  /** @param flush resolves when the server has requeued what it could not send */
-  constructor(pull: BriefPull, removals: Removals, flush: () => Promise<void>) {
-    this.#pull = pull;
-    this.#removals = removals;
-    this.#flush = flush;
-  }
-
-  request(count: number, wait: boolean): void {
-    this.#pull.request(count, wait);
-  }
-
-  async finish(): Promise<void> {
-    await this.#pull.expire();
-    await this.drain();
-  }
-
-  drain(): Promise<void> {
-    if (!this.#pull.isActive) return this.#pull.drain();
-    return this.#removals.suspendPurges(async () => {
-      await this.#pull.drain();
-      await this.#flush();
-    });
-  }
+/** @param flush resolves when the server has requeued what it could not send */
+export function toQueuePull(pull: BriefPull, removals: Removals, flush: () => Promise<void>): EndingPull {
+  const drain = (): Promise<void> =>
+    pull.isActive ? removals.suspendPurges(() => pull.drain().then(flush)) : pull.drain();
+  return { request: (count, wait) => pull.request(count, wait), drain, finish: () => pull.expire().then(drain) };
 }

@@ -7,12 +7,10 @@ import { cancelling } from "@amqp/jetstream/internal";
 import { natsNow } from "@amqp/jetstream/util";
 import { MessageState } from "../annotations.ts";
 import { readMessage, scheduledTime, withState } from "../message.ts";
-import type { NewMessage } from "../nats/batches.ts";
+import { type NewMessage, toTransient } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
 import type { Target } from "./target.ts";
-
-const EMPTY = new Uint8Array(0);
 
 /** The counterpart of `copiesOf` for a scheduled message. `at` is in milliseconds since the epoch. */
 export function toScheduled(
@@ -33,10 +31,7 @@ export function toScheduled(
  * message is stored. It becomes the `id` of {@link toScheduled}.
  */
 export async function reserveSequence(store: Store): Promise<number> {
-  const sequence = await store.append(
-    [{ subject: `${store.root}.$reserved`, headers: { "Nats-TTL": "1s" }, payload: EMPTY }],
-    { kind: "upkeep" },
-  );
+  const sequence = await store.append([toTransient(`${store.root}.$reserved`)], { kind: "upkeep" });
   if (sequence === undefined) throw new Error("JetStream refused an unconditional write");
   return sequence;
 }
@@ -85,6 +80,5 @@ function withoutCondition({ headers = {}, ...message }: NewMessage): NewMessage 
  * A message that makes JetStream delete a schedule. Its batch is refused if the schedule has fired or was cancelled.
  */
 export function toCancellation(store: Store, schedule: StoredMessage): NewMessage {
-  const headers = { ...cancelling(schedule), "Nats-TTL": "1s" };
-  return { subject: `${store.root}.$cancelled`, headers, payload: EMPTY };
+  return toTransient(`${store.root}.$cancelled`, cancelling(schedule));
 }

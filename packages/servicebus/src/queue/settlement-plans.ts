@@ -4,22 +4,24 @@
 import { type Entries, fields, type Outcome } from "@amqp/codec10";
 import type { DiscardReason } from "@amqp/core/ports";
 import { parseAckSubject } from "@amqp/jetstream/internal";
-import type { QueueOptions } from "../descriptions/description.ts";
 import { mergeProperties, readMessage, toDeadLetter } from "../message.ts";
+import { PREPAID_DETAIL_BYTES, PREPAID_LETTER_DETAIL_BYTES } from "../nats/prepaid.ts";
 import type { Store } from "../nats/store.ts";
-import { type DeadLetterReason, reasonOf, shortened } from "./dead-letter-reason.ts";
-import type { HeldMessage, Step } from "./held-message.ts";
+import { cutDetails, withFitting } from "./cut-details.ts";
+import { type DeadLetterReason, reasonOf } from "./dead-letter-reason.ts";
+import type { HeldMessage, PlanTerms, SourceQueue, Step } from "./held-message.ts";
+import type { Leases } from "./leases.ts";
+import type { LockLeases } from "./lock-leases.ts";
 import type { MessageRecord, Records } from "./records.ts";
 import { routed, type Target } from "./target.ts";
 
-/** The members of `Queue` that a plan uses. */
-export interface PlannedQueue {
-  readonly name: string;
-  readonly active: string;
-  readonly options: QueueOptions;
+/** The members of `Queue` that settlements, adoptions and forwarding have in common. */
+export interface PlannedQueue extends Omit<SourceQueue, "settlement"> {
+  readonly subject: string;
   readonly deadLetters: Target | undefined;
   readonly records: Records;
-  readonly isSession: boolean;
+  readonly leases: Leases;
+  readonly lockLeases: LockLeases;
 }
 
 /** The ways in which a step ends. */
@@ -40,17 +42,17 @@ export class SettlementPlans {
     this.#endings = endings;
   }
 
-  async plan(held: HeldMessage, outcome: Outcome, before: MessageRecord | undefined): Promise<Step> {
+  async plan(held: HeldMessage, outcome: Outcome, before: MessageRecord | undefined, terms: PlanTerms): Promise<Step> {
     const { sequence, deliveryCount } = held;
     const finish = (): Promise<boolean> => this.#endings.remove(held);
     switch (outcome.type) {
       case "accepted":
         return { messages: [this.#queue.records.toMoved(sequence, before)], finish };
       case "rejected":
-        return await this.planDeadLetter(held, deliveryCount, "rejected", reasonOf(outcome), before);
+        return await this.planDeadLetter(held, deliveryCount, "rejected", reasonOf(outcome), before, terms);
       case "modified": {
         const { undeliverableHere = false, messageAnnotations = [] } = outcome;
-        return await this.#prepareFailure(held, undeliverableHere, messageAnnotations, before);
+        return await this.#prepareFailure(held, undeliverableHere, messageAnnotations, before, terms);
       }
       default:
         return { messages: [], finish: async () => this.#endings.release(held) };
@@ -67,6 +69,7 @@ export class SettlementPlans {
     isDeferred: boolean,
     changed: Entries,
     before: MessageRecord | undefined,
+    terms: PlanTerms,
   ): Promise<Step> {
     const { ackSubject, sequence } = held;
     // As in Azure, abandoning a dead letter does not count.
@@ -78,6 +81,7 @@ export class SettlementPlans {
         "delivery_limit",
         { ...this.maxDeliveriesReason, changed },
         before,
+        terms,
       );
     // An abandoned deferred message stays deferred. So does a session's whose deferral was stored late: see
     // deferrals.ts.
@@ -85,7 +89,7 @@ export class SettlementPlans {
       isDeferred || ackSubject === undefined || (this.#queue.isSession && before?.state === "deferred");
     const state = staysDeferred ? "deferred" : "active";
     const attempts = parseAckSubject(ackSubject)?.attempts ?? 0;
-    const record = { state, changed: mergeProperties(before?.changed ?? [], changed), deliveries, attempts } as const;
+    const record = { state, changed: this.#merge(before, changed, terms), deliveries, attempts } as const;
     return {
       messages: [this.#queue.records.toMessage(sequence, record, before)],
       finish: async () => {
@@ -93,6 +97,14 @@ export class SettlementPlans {
         else this.#endings.release(held);
       },
     };
+  }
+
+  #merge(before: MessageRecord | undefined, changes: Entries, { isPrepaid }: PlanTerms): Entries {
+    const { deadLetters, name } = this.#queue;
+    const stored = before?.changed ?? [];
+    if (!isPrepaid || changes.length === 0) return mergeProperties(stored, changes);
+    const maxBytes = deadLetters === undefined ? PREPAID_LETTER_DETAIL_BYTES : PREPAID_DETAIL_BYTES - name.length;
+    return mergeProperties(stored, cutDetails(changes, stored, maxBytes, "the storage was full"));
   }
 
   get maxDeliveriesReason(): DeadLetterReason {
@@ -107,6 +119,7 @@ export class SettlementPlans {
     reason: DiscardReason,
     why: DeadLetterReason,
     before: MessageRecord | undefined,
+    terms: PlanTerms,
   ): Promise<Step> {
     const { sequence } = held;
     const { deadLetters } = this.#queue;
@@ -115,17 +128,12 @@ export class SettlementPlans {
     const stored = await this.#store.getOrProveGone(sequence);
     if (stored === undefined) return { messages: [], finish: () => this.#endings.remove(held) };
     const { reason: DeadLetterReason, description: DeadLetterErrorDescription, changed = [] } = why;
-    const properties = mergeProperties(
-      mergeProperties(before?.changed ?? [], changed),
-      fields({ DeadLetterReason, DeadLetterErrorDescription }),
-    );
+    const changes = mergeProperties(changed, fields({ DeadLetterReason, DeadLetterErrorDescription }));
     const message = readMessage(stored.payload);
-    const whole = toDeadLetter(message, this.#queue.name, deliveries, properties, stored.time);
-    const isTooLarge = whole.octets.length > this.#store.largest;
-    // If the properties that clients added do not fit, drop them and keep the message.
-    const letter = isTooLarge
-      ? toDeadLetter(message, this.#queue.name, deliveries, shortened(why), stored.time)
-      : whole;
+    const letter =
+      withFitting(this.#merge(before, changes, terms), this.#store.largest, (properties) =>
+        toDeadLetter(message, this.#queue.name, deliveries, properties, stored.time),
+      ) ?? message;
     const copies = routed((route) => deadLetters.copies(letter, route));
     const finish = (): Promise<boolean> => {
       const outcome = copies.length > 0 ? "dead_lettered" : "dead_letter_unroutable";

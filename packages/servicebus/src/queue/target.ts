@@ -1,8 +1,11 @@
 // A queue or topic, as the destination of sends and of forwarding.
+
 import type { Message } from "@amqp/codec10";
 import type { EntityOptions } from "../descriptions/description.ts";
 import type { ClaimRoom, NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
+import type { Store } from "../nats/store.ts";
+import { Duplicates } from "./duplicates.ts";
 
 export interface Target {
   readonly name: string;
@@ -21,6 +24,55 @@ export interface Target {
   copies(message: Message, route?: Route): readonly NewMessage[];
   /** Returns the reason if a client may not send this message. */
   refuses(message: Message): string | undefined;
+}
+
+/** What queues, their sessions and topics have in common as targets. */
+export abstract class EntityTarget<Settings extends { readonly options: EntityOptions }> implements Target {
+  /** The name that clients see. */
+  readonly name: string;
+  /** The options in them may be replaced at any time. */
+  readonly settings: Settings;
+  /** The subject prefix of the entity's messages and records. */
+  readonly subject: string;
+  readonly scheduled: string;
+  /** Undefined without duplicate detection, as in every dead-letter queue. */
+  readonly duplicates: Duplicates | undefined;
+  protected readonly store: Store;
+
+  /** @param token the entity's name in subjects and consumer names */
+  constructor(
+    name: string,
+    token: string,
+    settings: Settings,
+    store: Store,
+    kind: "entity" | "dead-letters" = "entity",
+  ) {
+    this.name = name;
+    this.settings = settings;
+    this.store = store;
+    this.subject = `${store.root}.${token}`;
+    this.scheduled = `${this.subject}.m.scheduled`;
+    const detects = settings.options.duplicateWindow !== undefined && kind === "entity";
+    this.duplicates = detects ? new Duplicates(`${this.subject}.d`, settings) : undefined;
+  }
+
+  get options(): Settings["options"] {
+    return this.settings.options;
+  }
+
+  get maxMessageSize(): number {
+    return Math.min(this.store.maxMessageSize, this.options.maxMessageSize);
+  }
+
+  get due(): string {
+    return `${this.subject}.m.due`;
+  }
+
+  abstract copies(message: Message, route?: Route): readonly NewMessage[];
+
+  refuses(_: Message): string | undefined {
+    return undefined;
+  }
 }
 
 /** A message's way from entity to entity. */

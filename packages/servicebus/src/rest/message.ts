@@ -2,7 +2,7 @@
 import { encodeMessage, fields, lookup, type Message, textOf, typed, type Value } from "@amqp/codec10";
 import { toOperand } from "../descriptions/rule-operands.ts";
 import { comparableOf, toValue } from "../descriptions/rule-values.ts";
-import { MAX_EXPIRY_MS, MAX_HEADER_TTL_MS, PARTITION_KEY, timeToLive } from "../message.ts";
+import { expiryTimes, MAX_HEADER_TTL_MS, PARTITION_KEY, SYSTEM_FIELDS, timeToLive } from "../message.ts";
 import { RestError } from "./errors.ts";
 
 /** The value of a custom property in Azure Service Bus's REST interface. Integers are bigint. */
@@ -17,15 +17,7 @@ export interface RestMessage {
   readonly userProperties: ReadonlyMap<string, RestValue>;
 }
 
-const FIELDS = [
-  ["MessageId", "messageId"],
-  ["CorrelationId", "correlationId"],
-  ["SessionId", "groupId"],
-  ["Label", "subject"],
-  ["To", "to"],
-  ["ReplyTo", "replyTo"],
-  ["ReplyToSessionId", "replyToGroupId"],
-] as const;
+const FIELDS = Object.entries(SYSTEM_FIELDS);
 /** .NET's longest time span, which stands for "never". */
 const NO_TTL_SECONDS = 922_337_203_685;
 
@@ -59,10 +51,7 @@ export function fromRest(
     properties: {
       ...Object.fromEntries(FIELDS.map(([name, field]) => [field, text(name)])),
       contentType: contentType ?? text("ContentType"),
-      ...(ttl !== undefined && {
-        creationTime: BigInt(now),
-        absoluteExpiryTime: BigInt(Math.min(now + ttl, MAX_EXPIRY_MS)),
-      }),
+      ...(ttl !== undefined && expiryTimes(now, ttl)),
     },
     applicationProperties: [...userProperties].map(([name, value]) => [name, toValue(value)]),
     body,

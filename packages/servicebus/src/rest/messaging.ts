@@ -18,29 +18,14 @@ import { accept, routeSent, storeSent } from "../sending.ts";
 import { RestError } from "./errors.ts";
 import { fromRest, type RestMessage, toRest } from "./message.ts";
 
+/** Whether a send has stored any copy. If not, no subscription has matched, or duplicate detection knew its id. */
+export type SendResult = "stored" | "unmatched" | "duplicate";
+
 /**
  * The REST messaging of one Azure Service Bus entity. The caller checks rights. Methods reject with a
  * {@link RestError}.
  */
-export interface RestMessaging {
-  /** The limit for a message or batch in any entity, in bytes. */
-  readonly maxMessageSize: number;
-  /** Resolves when the messages are stored. */
-  send(messages: readonly RestMessage[]): Promise<void>;
-  /**
-   * Locks or deletes the next message; undefined after the timeout, or when the client has left. `onLocked` gets the
-   * test of whether the lock's job still runs.
-   */
-  receive(
-    mode: "lock" | "delete",
-    timeoutMs: number,
-    left: AbortSignal,
-    onLocked?: (isRunning: () => boolean) => void,
-  ): Promise<RestMessage | undefined>;
-  settle(action: LockAction, lockToken: string): Promise<void>;
-}
-
-export class Messaging implements RestMessaging {
+export class RestMessaging {
   readonly #entities: Entities;
   readonly #store: Store;
   readonly #path: string;
@@ -54,11 +39,13 @@ export class Messaging implements RestMessaging {
     this.#path = path;
   }
 
+  /** The limit for a message or batch in any entity, in bytes. */
   get maxMessageSize(): number {
     return this.#store.maxMessageSize;
   }
 
-  async send(messages: readonly RestMessage[]): Promise<void> {
+  /** Resolves when the messages are stored. */
+  async send(messages: readonly RestMessage[]): Promise<SendResult> {
     const { target } = await this.#find("Send");
     if (target === undefined) throw new RestError(400, "Messages can be sent only to a queue or topic.");
     try {
@@ -67,11 +54,9 @@ export class Messaging implements RestMessaging {
       if (size > target.maxMessageSize) throw tooLarge(size, target.maxMessageSize);
       const sent = accept(target, encoded, this.#store);
       if ("condition" in sent) throw new RestError(400, sent.description);
-      await storeSent(
-        this.#store,
-        sent.flatMap((each) => routeSent(this.#store, each)),
-        this.#signal,
-      );
+      const copies = sent.flatMap((each) => routeSent(this.#store, each));
+      const last = await storeSent(this.#store, copies, this.#signal);
+      return copies.length === 0 ? "unmatched" : last === 0 ? "duplicate" : "stored";
     } catch (error) {
       if (error instanceof CodecError) throw new RestError(400, `The message is malformed: ${error.message}`);
       if (error instanceof JetStreamError && error.code === Code.tooLarge) throw new RestError(413, error.message);
@@ -79,6 +64,10 @@ export class Messaging implements RestMessaging {
     }
   }
 
+  /**
+   * Locks or deletes the next message; undefined after the timeout, or when the client has left. `onLocked` gets the
+   * test of whether the lock's job still runs.
+   */
   async receive(
     mode: "lock" | "delete",
     timeoutMs: number,

@@ -9,7 +9,7 @@ import {
   type Value,
 } from "@amqp/codec10";
 import { EvaluationError } from "@amqp/selector";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { DescriptionError } from "../../src/descriptions/description-error.ts";
 import { type CorrelationFilter, checkRule, compileRule } from "../../src/descriptions/rule.ts";
@@ -254,8 +254,8 @@ describe("an action", () => {
     ]);
   });
 
-  it("converts between integers, decimals and strings without loss", () => {
-    fc.assert(
+  it("converts between integers, decimals and strings without loss", async () => {
+    await fc.assert(
       fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), (number) => {
         const { applicationProperties } = act("SET d = n; SET d = d / 8", {
           applicationProperties: [

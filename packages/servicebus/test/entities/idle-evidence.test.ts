@@ -73,7 +73,8 @@ it.for<[object, boolean]>([
     consumers: { deleteAll: vi.fn() },
     clock: { at: (time: number) => time + offset },
     append: async () => (later.isFull ? Promise.reject(new Error("full")) : 1),
-    idle: async () => scene.idleElsewhere,
+    log: { info: vi.fn() },
+    announcements: { idle: async () => scene.idleElsewhere },
     subjects: async (filter: string) => ({ size: filter === "scheduled.*" ? scene.scheduled : 0 }),
     get: async (query: MessageQuery) => ("last_by_subj" in query ? stored[query.last_by_subj] : undefined),
     async state() {
@@ -90,7 +91,7 @@ it.for<[object, boolean]>([
     idleMs: (since: number) => now() - since,
     idle: (since: number, limit: number) => (now() - since >= limit ? { holds: () => true } : undefined),
   };
-  const idle = new IdleEntities(fake({ entities, records, store, verdicts, now, log: { info: vi.fn() } }));
+  const idle = new IdleEntities(fake({ entities, records, store, verdicts, now }));
   for (scene of [{ ...USUAL, elapsed: 0 }, later])
     expect(await idle.sweep().catch((error: Error) => error.message)).toBe(later.isFull ? "full" : undefined);
   expect(write).toHaveBeenCalledTimes(isDeleted ? 1 : 0);

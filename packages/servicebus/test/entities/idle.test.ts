@@ -62,7 +62,6 @@ function gatewaysOf(lease: string): Gateways {
     follows: async () => true,
     async barrier(_, path) {
       await Promise.all(this.others.map((other) => running.get(other)?.follow(path)));
-      return true;
     },
   };
 }
@@ -72,8 +71,8 @@ async function open(): Promise<LocalGateway> {
   const store = new Store({ publishing, delivering, stream: "SB", natsTimeout: 30_000, log });
   await store.open();
   const records: EntityRecords = new EntityRecords(store, (path) => entities.update(path));
-  const entities = new Entities(records, { store, log });
-  const idle = new IdleEntities({ entities, records, store, verdicts, log, now: () => now });
+  const entities = new Entities(records, store);
+  const idle = new IdleEntities({ entities, records, store, verdicts, now: () => now });
   const lease = crypto.randomUUID();
   running.set(lease, records);
   store.follow(gatewaysOf(lease), {

@@ -1,6 +1,6 @@
 import { encodeMessage, Message, typed, type Value } from "@amqp/codec10";
 import { fake, real } from "@amqp/harness/fake.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { compileRule, type Rule, type RuleDescription } from "../../src/descriptions/rule.ts";
 import type { Subscription } from "../../src/entities/subscription.ts";
@@ -20,7 +20,7 @@ function message(subject: string | undefined, properties: Readonly<Record<string
   return new Message(encodeMessage({ properties: { subject }, applicationProperties, body: Buffer.alloc(0) }));
 }
 
-it("finds the rules that evaluating each would find, in their order", () => {
+it("finds the rules that evaluating each would find, in their order", async () => {
   const [labels, names] = [fc.constantFrom("a", "b"), fc.constantFrom("x", "X", "y")];
   const date = { type: "dateTime", value: new Date(1).toISOString() };
   const wanted = fc.dictionary(names, fc.constantFrom("1", 1, 1.5, true, date, { type: "double", value: "1" }), {
@@ -41,7 +41,7 @@ it("finds the rules that evaluating each would find, in their order", () => {
     Buffer.from("1"),
   );
   const filters = fc.array(fc.array(filter, { maxLength: 4 }));
-  fc.assert(
+  await fc.assert(
     fc.property(
       filters,
       fc.option(labels, { nil: undefined }),

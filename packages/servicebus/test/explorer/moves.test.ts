@@ -71,6 +71,7 @@ function stage(change: Partial<typeof USUAL>) {
     scheduled: "scheduled",
     deadLetters: {},
     deliveriesOf: vi.fn(),
+    lockedAmong: async () => new Set<number>(),
     all: "",
     active: "",
     ...scene.queue,
@@ -181,4 +182,12 @@ it("the target's size limit applies to the edited message", async () => {
   const { move, removed } = stage({ options: { edit: { body: new Uint8Array(100) } } });
   expect(await move()).toMatchObject({ skipped: [{ cause: expect.stringContaining("too large") }] });
   expect(removed).toEqual([]);
+});
+
+it.for<[string, Partial<typeof USUAL>]>([
+  ["locked", { queue: { deadLetters: undefined, name: "from", lockedAmong: async () => new Set([2]) } }],
+  ["changed", { answer: (batch) => (batch.includes(2) ? undefined : 1) }],
+])("a move counts a message once that it skips as %s", async ([cause, change]) => {
+  const skipped = [{ cause: expect.stringContaining(cause), count: 1 }];
+  expect(await stage(change).move()).toEqual({ phase: "done", total: 2, moved: 2, skipped });
 });

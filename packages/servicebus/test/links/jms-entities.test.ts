@@ -20,7 +20,7 @@ function stage() {
     records,
     exchanges: { declared: vi.fn() },
     entities: { keepers: { changes: new KeyedMutex(), add: vi.fn(), has: () => scene.isKeptHere } },
-    store: { isKept: async () => scene.isKeptElsewhere, log: { info: vi.fn() } },
+    store: { announcements: { isKept: async () => scene.isKeptElsewhere }, log: { info: vi.fn() } },
   };
   const rights = Object.assign(scene, {
     check: (_: string, right: string) => (right === scene.lacks ? `needs ${right}` : undefined),

@@ -67,7 +67,7 @@ it.for<[object, boolean]>([
   };
   const store = {
     clock: { now: () => 100 },
-    hasLostGateway: () => scene.hasLostGateway,
+    announcements: { hasLostGateway: () => scene.hasLostGateway },
     holders: { isHeldElsewhere: async () => scene.isHeld },
   };
   const locks = new OrphanedLocks(fake(store), "q");

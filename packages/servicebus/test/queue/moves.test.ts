@@ -12,7 +12,7 @@ import { Forwarding } from "../../src/queue/forwarding.ts";
 import { Leases } from "../../src/queue/leases.ts";
 import { Records } from "../../src/queue/records.ts";
 import { FAILED, Settlement } from "../../src/queue/settlement.ts";
-import { Messaging } from "../../src/rest/messaging.ts";
+import { RestMessaging } from "../../src/rest/messaging.ts";
 
 /** A message with an empty data section. */
 const STORED = { subject: "sb.q.m.active", payload: Buffer.of(0, 0x53, 0x75, 0xa0, 0), time: 1, sequence: 1 };
@@ -119,7 +119,9 @@ it.for([
 it.for([{ state: "moved" as const }, { run: 2 }, { hasIntent: false }, { isGone: true }])(
   "a transaction cannot complete a message with %j",
   async (faults) => {
-    expect(await queueWith(faults).settlement.prepare(HELD, { type: "accepted" }, "record")).toBeUndefined();
+    expect(
+      await queueWith(faults).settlement.prepare(HELD, { type: "accepted" }, "record", { isPrepaid: false }),
+    ).toBeUndefined();
   },
 );
 
@@ -237,6 +239,7 @@ it.for([
   const record = isMoved ? { ...new Records(fake({}), "r").toMoved(1, undefined), sequence: 2, time: 0 } : undefined;
   const append = vi.fn().mockResolvedValueOnce(answers[0]).mockResolvedValueOnce(answers[1]);
   const store = {
+    log: { warn: vi.fn(), debug: vi.fn() },
     restarts: 0,
     append,
     get: async () => record,
@@ -249,7 +252,7 @@ it.for([
     lifetime: { every: vi.fn() },
     root: "sb",
   };
-  const due = new DueMessages(fake(store), fake({ warn: vi.fn(), debug: vi.fn() }), {
+  const due = new DueMessages(fake(store), {
     find: () => fake(target),
     version: () => 0,
   });
@@ -296,10 +299,11 @@ it.for([
     settlement,
     records,
     leases,
-    options: { timeToLive: 1, lockDuration: 60_000 },
+    options: { lockDuration: 60_000 },
+    isExpired: () => false,
     deliveriesOf: () => 0,
     hold: vi.fn(),
-    shownLockEnd: () => 1,
+    encode: () => [STORED.payload],
     run: 0,
     deadLetters: undefined,
   };
@@ -343,7 +347,7 @@ it.for([
       links: { touch: vi.fn() },
       sessions: undefined,
     };
-    const message = await new Messaging(fake({ read: async () => node }), fake({ catchUp: vi.fn() }), "q").receive(
+    const message = await new RestMessaging(fake({ read: async () => node }), fake({ catchUp: vi.fn() }), "q").receive(
       "delete",
       0,
       client.signal,

@@ -16,8 +16,9 @@ import { Consumer } from "../../src/links/consumer.ts";
 import { LockJobs } from "../../src/links/jobs.ts";
 import { Store } from "../../src/nats/store.ts";
 import { NO_LISTENER } from "../../src/nats/store-listener.ts";
+import type { QueueContext } from "../../src/queue/forwarding.ts";
 import type { HeldMessage, Taken } from "../../src/queue/held-message.ts";
-import { Queue, type QueueContext } from "../../src/queue/queue.ts";
+import { Queue } from "../../src/queue/queue.ts";
 import { Sessions } from "../../src/queue/sessions.ts";
 
 const ABANDONED: Outcome = {
@@ -38,7 +39,7 @@ class LocalGateway {
     this.store = store;
     this.#connections = connections;
     const settings = { options: readOptions({ kind: "queue", path: "orders", properties: {} }), longestLock: 0 };
-    const context = { store, log: new Lines(), find: () => undefined };
+    const context = { store, find: () => undefined };
     this.context = context;
     const deadLetters = new Queue("orders/$deadletterqueue", "orders$dlq", settings, undefined, context);
     this.queue = new Queue("orders", "orders", settings, deadLetters, context);
@@ -101,7 +102,7 @@ it("is gone after its transaction was committed, though nobody was told and its 
   await gateway.send("completed");
   const { held } = await gateway.receive();
   queue.settlement.suspend(held);
-  const step = await queue.settlement.prepare(held, { type: "accepted" }, "failure");
+  const step = await queue.settlement.prepare(held, { type: "accepted" }, "failure", { isPrepaid: false });
   await store.append(step?.messages ?? [], { kind: "record" });
   queue.settlement.resume(held);
   await queue.settlement.abandon(held);
@@ -287,19 +288,5 @@ it("refuses to complete a removed message in a transaction, although NATS answer
   await operator.store.remove(held.sequence);
   vi.spyOn(store, "get").mockImplementationOnce((query) => sleep(600).then(() => store.get(query)));
   queue.settlement.suspend(held);
-  expect(await queue.settlement.prepare(held, { type: "accepted" }, "failure")).toBeUndefined();
-});
-
-it("deletes the session consumer of an earlier release once its lease has ended, and no other", async () => {
-  const [{ queue, context, store }] = gateways;
-  const session = await new Sessions(queue, "orders", context).accept("a", {});
-  const [leftover, subscription] = [`orders$s${"0".repeat(18)}`, `topic$s${"0".repeat(18)}`];
-  await store.consumers.open(leftover, session?.queue.active ?? "", 1_000);
-  await store.consumers.open(subscription, `${store.root}.${subscription}.m.active`, 1_000);
-  await store.consumers.deleteLeftovers();
-  expect(await store.consumers.count()).toBe(3);
-  await session?.end();
-  await store.consumers.deleteLeftovers();
-  expect(await store.consumers.count()).toBe(2);
-  await expect(store.consumers.ackFloor(leftover)).rejects.toThrow("not found");
+  expect(await queue.settlement.prepare(held, { type: "accepted" }, "failure", { isPrepaid: false })).toBeUndefined();
 });

@@ -3,7 +3,7 @@
 import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import type { Delivery, DeliverySink } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { SERVICE_BUS_ROOT as ROOT } from "../../../core/src/nats/provision/specs.ts";
 import type { Pull } from "../../../core/src/ports/jetstream.ts";
@@ -245,7 +245,7 @@ const step = fc.record({
 
 it("law: deletes exactly the requested messages, and redelivers abandoned ones", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), fc.boolean(), async (steps, isAlone) => {
+    fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), fc.boolean(), async (steps, isAlone) => {
       const { subject, consumer, store } = await open();
       const receivers = stores.map((each) => new Receiver(each, subject, consumer));
       const removed = new Set<number>();

@@ -1,7 +1,9 @@
 /** The commands that change the broker, and the export of its definitions. */
+
 import { readFileSync } from "node:fs";
 import { isatty } from "node:tty";
 import { REASONS } from "@amqp/admin/rabbitmq-plugins";
+import { decodeText } from "@amqp/core/ports";
 import { warn } from "../output.ts";
 import { writePrivateFile } from "../private-file.ts";
 import { at, CommandError, call, callIfFound, EXIT, ifMissing, type Row } from "./api.ts";
@@ -175,7 +177,7 @@ async function close(
 }
 
 function readPassword(): string {
-  const [password = ""] = isatty(0) ? [] : readFileSync(0, "utf8").split(/\r?\n/);
+  const [password = ""] = isatty(0) ? [] : decodeText(readFileSync(0)).split(/\r?\n/);
   if (password === "") throw new CommandError(EXIT.usage, "give the password as an argument, or through a pipe");
   return password;
 }

@@ -10,7 +10,7 @@ export function readSigningKey(given: Given): SigningKey {
   const { text } = given;
   if (!/^\s*\{|"kty"|-----BEGIN /.test(text)) return resolve(text);
   try {
-    if (!text.includes("{")) return createPublicKey(text).export({ format: "jwk" });
+    if (!text.includes("{")) return { ...createPublicKey(text).export({ format: "jwk" }) };
     const { value, ...key } = JSON.parse(text);
     if (typeof key.alg === "string") key.alg = key.alg.replace(/^HMACSHA/, "HS").replace(/^SHA(\d+)withRSA$/, "RS$1");
     return key.kty === "MAC" ? { ...key, kty: "oct", k: Buffer.from(value, "utf8").toString("base64url") } : key;

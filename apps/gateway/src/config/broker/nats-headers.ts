@@ -7,6 +7,7 @@ import { bad, list } from "../sources/values.ts";
 /** @throws BadSetting */
 export function readNatsHeaders({ natsHeaders: given }: Gathered): { readonly natsHeaders?: readonly string[] } {
   if (given === undefined) return {};
+  if (given.text === "none") return { natsHeaders: [] };
   const natsHeaders = list(given);
   const fault = checkListedHeaders(natsHeaders);
   if (fault !== undefined) throw bad(given, fault, { instead: "write a list such as Content-Type,traceparent,tenant" });

@@ -10,8 +10,10 @@
  *
  * Without any of them, listeners.ts refuses the start.
  */
+
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { decodeText } from "@amqp/core/ports";
 import type { Machine } from "@amqp/embedded-nats/util";
 import { isLoopback } from "@amqp/util";
 import { isJsonText } from "../servicebus/service-bus-config.ts";
@@ -112,7 +114,7 @@ function findEmulatorConfig(env: Env, warnings: string[]): string | undefined {
 
 function hasEmulatorKey(keys: Given): boolean {
   try {
-    return readFileSync(keys.text, "utf8").includes('"SAS_KEY_VALUE"');
+    return decodeText(readFileSync(keys.text)).includes('"SAS_KEY_VALUE"');
   } catch {
     // The reader of the keys reports it.
     return false;

@@ -26,7 +26,7 @@ export const COMPATIBILITY_SETTINGS = group("Compatibility", {
   shovelHosts: {
     env: "AMQP_SHOVEL_HOSTS",
     flag: "--shovel-hosts",
-    value: "LIST",
+    value: "HOST,...",
     fallback: "*",
     about: "each HOST or HOST:PORT that shovels may connect to, or none",
   },

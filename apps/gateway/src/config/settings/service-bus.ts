@@ -51,7 +51,7 @@ export const SERVICE_BUS_SETTINGS = group("Azure Service Bus", {
     flag: "--servicebus-exchanges",
     value: "NAME,...",
     about:
-      "exchanges whose messages a Service Bus topic of the same name may receive; default: * (all) without logins, else none",
+      "exchanges whose messages a Service Bus topic of the same name may receive; default: * (all) without logins and keys, else none",
   },
   serviceBusTier: {
     env: "AMQP_SERVICEBUS_TIER",

@@ -1,5 +1,5 @@
 /** The types of settings' values: how each is parsed, described in an error, and written in a JSON Schema. */
-import type { Keep } from "@amqp/broker";
+import type { Keep } from "@amqp/core";
 
 /** The values that a setting accepts. */
 export interface SettingType<T = unknown> {

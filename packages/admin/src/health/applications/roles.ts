@@ -93,8 +93,7 @@ export class Roles {
   /** Whether the lists of {@link Routes.queuesOf} have the queue. */
   isAmong(name: string, targets: Targets): boolean {
     return targets.some((list) => {
-      const members = this.#members.get(list) ?? new Set(list);
-      this.#members.set(list, members);
+      const members = this.#members.getOrInsertComputed(list, () => new Set(list));
       return members.has(name);
     });
   }

@@ -79,6 +79,11 @@ export function unlessRefused<T>(answer: T | Refusal): T {
   throw (answer.code === 404 ? notFound : answer.code === 403 ? forbidden : badRequest)(answer.text);
 }
 
+/** Adds the number of messages that a change has removed. RabbitMQ's clients expect no body, so it is a header. */
+export function withDeleted(messages: number, answer: Answer = NO_CONTENT): Answer {
+  return { ...answer, headers: { ...answer.headers, "deleted-messages": `${messages}` } };
+}
+
 /** The answer to a change that has no result. */
 export async function done(change: Promise<unknown>): Promise<Answer> {
   unlessRefused(await change);

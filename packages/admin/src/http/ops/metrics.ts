@@ -5,7 +5,8 @@
  */
 
 import { hostname } from "node:os";
-import type { BrokerStatistics, EntityStatus, LatencyCounts, StreamStatus, TrafficCounts } from "@amqp/broker";
+import type { BrokerStatistics, EntityStatus, LatencyCounts, TrafficCounts } from "@amqp/broker";
+import type { StreamStatus } from "@amqp/broker/managed";
 import { processResources } from "@amqp/core";
 import { Slices } from "@amqp/util";
 import { ofDiscards } from "./discard-metrics.ts";
@@ -257,7 +258,7 @@ function ofResources(
   return [
     ...shared.map((metric): Metric => ({ ...metric, aggregator: "first" })),
     gauge(`${prefix}_process_open_tcp_sockets`, "Sockets of clients", sockets),
-    ...Object.entries(queueChurn ?? {}).map(([what, count]) =>
+    ...Object.entries(queueChurn).map(([what, count]) =>
       counter(`${prefix}_queues_${what}_total`, `Queues ${what}`, count),
     ),
   ];
@@ -265,7 +266,7 @@ function ofResources(
 
 /** Figures that exist under other names, as RabbitMQ's published alerts and dashboard read them. */
 function ofRabbitMqRules(
-  { fullStreams = [], traffic: { amqp091, amqp10 } }: BrokerStatistics,
+  { fullStreams, traffic: { amqp091, amqp10 } }: BrokerStatistics,
   reserveBytes: number,
   prefix: string,
 ): readonly Metric[] {
@@ -283,12 +284,12 @@ function ofRabbitMqRules(
   ];
 }
 
-function ofBackground({ backgroundFailures = {} }: BrokerStatistics, prefix: string): Metric {
+function ofBackground({ backgroundFailures }: BrokerStatistics, prefix: string): Metric {
   const values = Object.entries(backgroundFailures).map(([task, value]) => ({ value, labels: { task } }));
   return many("counter", `${prefix}_background_failures_total`, "Repeated failures of background tasks", values);
 }
 
-function ofAlarms({ alarms = [] }: BrokerStatistics, prefix: string): readonly Metric[] {
+function ofAlarms({ alarms }: BrokerStatistics, prefix: string): readonly Metric[] {
   return ALARMS.map(([kind, help]) => {
     const values = alarms.filter((alarm) => alarm.kind === kind).map(({ labels }) => ({ value: 1, labels }));
     return { ...many("gauge", `${prefix}_${kind.replaceAll("-", "_")}`, help, values), aggregator: "max" };

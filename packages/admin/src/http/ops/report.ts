@@ -3,15 +3,8 @@
  * parent.
  */
 
-import type {
-  BrokerStatistics,
-  DiscardTotal,
-  EntityStatus,
-  ExchangeTraffic,
-  RunningBroker,
-  StreamStatus,
-  VirtualHostStatus,
-} from "@amqp/broker";
+import type { BrokerStatistics, DiscardTotal, EntityStatus, ExchangeTraffic } from "@amqp/broker";
+import type { ManagedBroker, StreamStatus, VirtualHostStatus } from "@amqp/broker/managed";
 import type { QueueSize } from "@amqp/core/ports";
 import { within } from "@amqp/util";
 import type { Registry } from "@prometheus-io/client";
@@ -112,7 +105,7 @@ async function startProcessMetrics(): Promise<Registry> {
   return registry;
 }
 
-export async function report(broker: RunningBroker, detail: Detail, health: HealthWatch): Promise<Report> {
+export async function report(broker: ManagedBroker, detail: Detail, health: HealthWatch): Promise<Report> {
   const unread = { streams: [], virtualHosts: [], entities: [] };
   if (detail === "problems")
     return { ...unread, problems: await broker.problems(), statistics: broker.statistics(), process: [] };
@@ -133,7 +126,7 @@ export async function report(broker: RunningBroker, detail: Detail, health: Heal
 
 type Reading = Omit<Report, "problems" | "statistics"> & Required<Pick<Report, "troubles">>;
 
-async function read(broker: RunningBroker, detail: Detail, health: HealthWatch): Promise<Reading> {
+async function read(broker: ManagedBroker, detail: Detail, health: HealthWatch): Promise<Reading> {
   const [streams, led, entities, ofProcess, storage, troubles] = await Promise.all([
     broker.streams().catch(() => []),
     broker.led().catch(() => []),
@@ -167,7 +160,7 @@ async function ifInTime<T>(sizes: Promise<T> | undefined): Promise<T | undefined
   );
 }
 
-async function readEntities(broker: RunningBroker): Promise<Report["entities"]> {
+async function readEntities(broker: ManagedBroker): Promise<Report["entities"]> {
   const entities = await broker.entities();
   const sizes = entities.length === 0 ? undefined : await ifInTime(broker.serviceBus?.explorer.sizes());
   return entities.map((entity) => ({ ...entity, bytes: sizes?.get(entity.path)?.bytes }));

@@ -3,18 +3,18 @@
  * probe message.
  */
 import type { ServerResponse } from "node:http";
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import type { ServiceBusAdministration } from "@amqp/servicebus";
 
 /** Checks within this time share one result, because anybody may request them at any rate. */
 const RESULT_CACHE_MS = 500;
 
 export class Health {
-  readonly #broker: Pick<RunningBroker, "problems">;
+  readonly #broker: Pick<ManagedBroker, "problems">;
   readonly #entities: Pick<ServiceBusAdministration, "probe">;
   #checked: { readonly at: number; readonly problem: Promise<string | undefined> } | undefined;
 
-  constructor(broker: Pick<RunningBroker, "problems">, entities: Pick<ServiceBusAdministration, "probe">) {
+  constructor(broker: Pick<ManagedBroker, "problems">, entities: Pick<ServiceBusAdministration, "probe">) {
     this.#broker = broker;
     this.#entities = entities;
   }

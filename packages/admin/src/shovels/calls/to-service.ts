@@ -107,7 +107,7 @@ export class CallsToService implements Calls {
     const { amqp, content } = this.#session;
     const { replyTo = "" } = request.properties;
     if (replyTo === "") {
-      amqp.recordDiscard(this.#queue, delivery, "no_reply_to");
+      amqp.recordDiscard({ kind: "queue", name: this.#queue }, delivery, "no_reply_to");
       return;
     }
     try {

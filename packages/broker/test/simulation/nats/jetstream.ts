@@ -186,7 +186,7 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     // As `Consumers.count`, it waits for a server that lags.
     count: async (filters, above) => {
       const server = nats.anyServer();
-      for (const end = time.now + ELECTION_TIMEOUT_MS; server.copy !== undefined && time.now < end; )
+      for (const end = time.now + ELECTION_TIMEOUT_MS; server.copy !== undefined && time.now < end;)
         await new Promise<void>((resolve) => at(time.now + 50, resolve, link.process));
       return await read(() => nats.above(filters, Number(above), server).length)();
     },

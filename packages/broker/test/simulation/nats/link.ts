@@ -70,7 +70,7 @@ export class Connection {
 
   /** Repeated throughout an outage. */
   async read<T>(work: () => T): Promise<T> {
-    for (const end = time.now + NATS_TIMEOUT_MS; ; ) {
+    for (const end = time.now + NATS_TIMEOUT_MS; ;) {
       try {
         return await this.write(work);
       } catch (error) {

@@ -14,9 +14,19 @@ export function bucketOf(nats: Nats, link: Link, prefix = ""): Bucket {
     nats.refusesKey(prefix + key, link)
       ? new JetStreamUnavailable("the bucket is full")
       : nats.write(prefix + key, value, revision, { ttl });
+  // The write names the deletion that it replaces. After a later one, the gateway has to check its lease and try again.
+  const create: Bucket["create"] = async (key, value, check) => {
+    const known = nats.revision;
+    const isOvertaken = () => {
+      const present = nats.entries.get(prefix + key);
+      return present !== undefined && present.value === undefined && present.revision > known;
+    };
+    const written = await connection.write(() => (isOvertaken() ? undefined : put(key, value, 0)), check);
+    return written ?? (await create(key, value, check));
+  };
   return {
     within: (inner) => bucketOf(nats, link, prefix + inner),
-    create: (key, value, check) => connection.write(() => put(key, value, 0), check),
+    create,
     update: (key, value, revision, check) => connection.write(() => put(key, value, revision), check),
     remove: (key, revision, check) =>
       connection.write(() => nats.write(prefix + key, undefined, revision, { isDeleted: true }), check),

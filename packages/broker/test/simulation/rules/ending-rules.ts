@@ -53,6 +53,14 @@ async function filled({ policy, ...flags }: Partial<QueueSpec> = {}) {
 }
 type Stage = Awaited<ReturnType<typeof filled>>;
 
+async function rejectedInFullStorage(spec: Partial<QueueSpec>): Promise<Stage> {
+  const stage = await filled(spec);
+  const rejectAll = await stage.takeAll();
+  stage.site.setFull(true);
+  await rejectAll();
+  return stage;
+}
+
 const ENDINGS: Record<string, { spec: Partial<QueueSpec>; end(stage: Stage): unknown }> = {
   "an exclusive queue": { spec: { exclusive: true }, end: ({ client }) => client.lose() },
   "an auto-delete queue": { spec: { autoDelete: true }, end: () => undefined },
@@ -71,9 +79,6 @@ const rulesOfEndings = Object.entries(ENDINGS).map(([kind, { spec, end }]) => {
   return {
     [`ending-unfinished: ${kind} keeps its rejected messages through an outage`]: async () => {
       await (await begin((stage) => stage.beginOutage(20_000))).expectAllArrive();
-    },
-    [`ending: ${kind} gives up after ten seconds of full storage`]: async () => {
-      await (await begin(({ site }) => site.setFull(true))).expectGivenUp(10_000);
     },
     [`ending: ${kind} goes on waiting under the next leader`]: async () => {
       const stage = await begin((each) => each.beginOutage(15_000));
@@ -99,6 +104,57 @@ const rulesOfEndings = Object.entries(ENDINGS).map(([kind, { spec, end }]) => {
 
 export const ENDING_RULES: Readonly<Record<string, () => Promise<void>>> = {
   ...Object.assign({}, ...rulesOfEndings),
+
+  "ending: a deleted queue gives up after ten seconds of full storage": async () => {
+    const { client, expectGivenUp } = await rejectedInFullStorage({});
+    void client.delete("work");
+    await expectGivenUp(10_000);
+  },
+
+  "ending-gives-up: an exclusive queue waits for room, and is locked meanwhile": async () => {
+    const { site, client, connect, spec, expectAllArrive } = await rejectedInFullStorage({ exclusive: true });
+    void client.lose();
+    await sleep(15_000);
+    await rejects(connect().declare("work", spec), /exclusive/);
+    await sleep(60_000);
+    site.setFull(false);
+    await expectAllArrive();
+  },
+
+  "ending-gives-up: an auto-delete queue waits for room": async () => {
+    const { site, expectAllArrive } = await rejectedInFullStorage({ autoDelete: true });
+    await sleep(70_000);
+    site.setFull(false);
+    await expectAllArrive();
+  },
+
+  "ending-gives-up: a declaration keeps an auto-delete queue that waits for room": async () => {
+    const { site, connect, spec } = await rejectedInFullStorage({ autoDelete: true });
+    const next = connect();
+    await next.declare("work", spec);
+    site.setFull(false);
+    await sleep(30_000);
+    deepStrictEqual([await next.count("dead"), await next.count("work")], [MESSAGES, 0]);
+  },
+
+  "ending: anybody can delete a closed connection's queue that waits for room": async () => {
+    const { site, client, connect } = await rejectedInFullStorage({ exclusive: true });
+    await rejects(connect().delete("work"), /exclusive/);
+    void client.lose();
+    await sleep(15_000);
+    await connect().delete("work");
+    ok(await until(() => !site.hasQueue("work") && hasWarnedOfLoss("work"), 1_000));
+  },
+
+  "waiting-uncounted: if-empty keeps a queue whose dead letters wait for their target": async () => {
+    const { client, connect, takeAll } = await filled({ type: "quorum", policy: AT_LEAST_ONCE });
+    await client.delete("dead");
+    await (await takeAll())();
+    await rejects(connect().delete("work", { ifEmpty: true }), /not empty/);
+    await client.declare("dead");
+    await sleep(5_000);
+    deepStrictEqual(await client.count("dead"), MESSAGES);
+  },
 
   "expiry-unfinished: an unused delay queue keeps its due messages through an outage": async () => {
     const stage = await filled({ policy: DELAY });

@@ -52,6 +52,12 @@ export interface World {
   keptMessages: number;
   /** The storage is nearly full, and most jobs fail with a long text. */
   readonly isFull: boolean;
+  /** Another NATS client takes the room that the messages have prepaid. */
+  readonly isUnpaid: boolean;
+}
+
+function checkRefusal({ isUnpaid }: World, name: string) {
+  if (!isUnpaid) violate(`storage that gateways have filled refuses no settlement: ${name}`);
 }
 
 /** An outcome with a long description or property. */
@@ -224,7 +230,7 @@ export class Worker extends Actor {
         ? "x".repeat(random.integer(MAX_DETAIL_CHARS / 2, MAX_DETAIL_CHARS))
         : undefined;
     if ((await settle(status, text)) !== QUOTA_EXCEEDED) return;
-    if (status === "abandoned" && text === undefined) violate(`full storage refuses no plain abandon: ${lock.name}`);
+    checkRefusal(world, lock.name);
     await this.#ignoreRefusal(lock, tokens);
   }
 
@@ -296,7 +302,7 @@ export class PrefetchingWorker extends Actor {
       const completes = world.haveFaultsEnded;
       if (completes) entry.completion ??= "unknown";
       const outcome = completes ? OUTCOMES.completed : withDetail("abandoned", "x".repeat(MAX_DETAIL_CHARS));
-      await this.attempt(() => client.settle(delivery, outcome));
+      if ((await this.attempt(() => client.settle(delivery, outcome))) === QUOTA_EXCEEDED) checkRefusal(world, id);
       if (link.attached) link.grant(Math.max(0, PREFETCH - link.unsettled - link.credit));
     }
   }

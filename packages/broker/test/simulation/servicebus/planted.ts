@@ -13,7 +13,7 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
   "due-unlimited": [["nats/write-kinds.ts", 'fanOutShare: "half-reserve", growthRatio: 3 / 4, ', ""]],
   "adoption-unstored": [["queue/adoptions.ts", "await queue.lockLeases.write(held, held.until);", ""]],
   "crash-forgotten": [["gateways/departures.ts", 'isLoss && source !== "serving"', "false"]],
-  "growth-unmeasured": [["nats/write-kinds.ts", ", growthRatio: 1 / 2", ""]],
+  "growth-unmeasured": [["nats/write-kinds.ts", ", growthRatio: 1 / 5", ""]],
   "credit-trusted": [["links/jobs.ts", "SESSION_QUIET_MS = 1_000", "SESSION_QUIET_MS = 0"]],
   "deleted-unawaited": [["servicebus/src/links/consumer.ts", "this.#deliveredAt = performance.now();", ""]],
   "address-ignored": [
@@ -27,8 +27,13 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
   "token-unvoided": [["queue/settlement.ts", "await this.#store.voidedTokens.add(token, { hasLease })", "true"]],
   "token-unshared": [["nats/voided-tokens.ts", "return this.#write();", "return Promise.resolve(true);"]],
   "refusal-unsettled": [
-    ["links/outcomes.ts", " && this.#session !== undefined);", ");"],
-    ["links/outcomes.ts", "delivery.settle(answer), SETTLEMENT", "undefined, SETTLEMENT"],
+    [
+      "links/outcomes.ts",
+      "delivery.settle(answer);",
+      'delivery[answer.type === "rejected" ? "update" : "settle"](answer);',
+    ],
   ],
-  "retries-unpaced": [["queue/settlement.ts", "kept.nextDelayMs(cause, sequence)", "10_000"]],
+  "retries-unpaced": [["queue/settlement.ts", "Math.ceil(returnAt - now)", "10_000"]],
+  "room-unpaid": [["nats/write-kinds.ts", ", isPrepaid: true }", " }"]],
+  "details-uncut": [["queue/settlement.ts", 'if (kind !== "failure") continue;', ""]],
 };

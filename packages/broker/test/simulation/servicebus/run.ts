@@ -67,7 +67,7 @@ const FAULTS: Record<string, (world: World, gateway: BusGateway, ms: number) => 
 };
 
 async function injure(world: World, { faults, faultMs, hasLongOutage }: Plan) {
-  for (const end = time.now + FAULTS_FOR_MS; time.now < end; ) {
+  for (const end = time.now + FAULTS_FOR_MS; time.now < end;) {
     await sleep(random.next() * random.pick([500, 5_000]));
     const [kind, gateway] = [random.pick(faults), random.pick(world.site.running)];
     const ms = random.chance(0.03) ? random.pick([40_000, 130_000]) : random.pick(faultMs);
@@ -98,9 +98,11 @@ async function exhaustReserve(world: World, isNeeded = () => false) {
   const { nats } = world.site;
   const data = Buffer.alloc(Math.floor(STORAGE_LIMIT_BYTES * 0.98) - nats.stream.bytes);
   nats.stream.publish({ subject: "amqp-sb.$ballast", head: "", data });
-  // A gateway keeps to the limit only for the bytes that it knows of, and these came from another NATS client.
+  // A gateway keeps to the limit only for the bytes that it knows of, and these came from another NATS client. The first
+  // reading may join one that began before them.
   for (const { core, serviceBus } of world.site.running)
-    for (const { store } of serviceBus.streams) void core.run(() => store.admission.readRoom());
+    for (const { store } of serviceBus.streams)
+      void core.run(() => store.admission.readRoom().then(() => store.admission.readRoom()));
   while (!world.haveFaultsEnded || isNeeded()) await sleep(100);
   nats.stream.purge("amqp-sb.$ballast");
 }
@@ -141,6 +143,15 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
       for (let count = 0; count < 2; count++) void produce(world, (producer) => producer.send("jobs"));
     return ["ballast"];
   },
+  /** Fills the storage and most of its reserve with small messages, and keeps it full. */
+  async flood(world) {
+    const producer = new Producer(world);
+    await producer.send("ballast", { bytes: 1_000_000 });
+    for (const queue of ["jobs", "orders", "ticks", "stale"]) while (await producer.send(queue));
+    void produce(world, (each) => each.send("jobs"));
+    for (let count = random.integer(2, 5); count > 0; count--) void new Worker(world, "jobs").work();
+    return ["ballast", "orders", "ticks", "stale"];
+  },
   /** Leaves no room for the record that would void a lock token. */
   async exhaustion(world) {
     const producer = new Producer(world);
@@ -154,6 +165,11 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
   async prefetch(world) {
     const producer = new Producer(world);
     for (let count = 0; count < 12; count++) await producer.send("orders");
+    if (world.isUnpaid) {
+      // Like the workers of `exhaustion`, it begins when the gateways can know of the other NATS client's ballast.
+      while (world.site.nats.stream.bytes < STORAGE_LIMIT_BYTES / 2) await sleep(10);
+      await sleep(100);
+    }
     void new PrefetchingWorker(world).work("orders");
     return [];
   },
@@ -175,7 +191,7 @@ const APPLICATIONS: Record<string, (world: World) => Promise<readonly string[]>>
   async schedules(world) {
     const producer = new Producer(world);
     const entities = SUBSCRIPTIONS.map((name) => `events/subscriptions/${name}`);
-    await producer.send("ballast", { entities: [], bytes: 1_000_000 });
+    await producer.send("ballast", { entities: [], bytes: 950_000 });
     const delayMs = random.integer(2_000, FAULTS_FOR_MS);
     for (let count = 0; count < 15; count++) await producer.send("events", { entities, delayMs, bytes: 4_000 });
     return entities;
@@ -188,7 +204,9 @@ const USUAL_APPLICATIONS = [
   ["jobs", "deletions"],
   ["jobs", "ballast"],
   ["exhaustion"],
+  ["flood"],
   ["prefetch", "ballast"],
+  ["prefetch", "exhaustion"],
   ["sessions"],
   ["jobs", "sessions"],
   ["jobs", "schedules"],
@@ -243,7 +261,8 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
     lastNumber: 0,
     applications: names,
     keptMessages: 0,
-    isFull: ["ballast", "exhaustion", "backlog"].some((name) => names.includes(name)),
+    isFull: ["ballast", "flood", "exhaustion", "backlog"].some((name) => names.includes(name)),
+    isUnpaid: ["exhaustion", "backlog"].some((name) => names.includes(name)),
   };
   note(`${names} ${JSON.stringify(jobs)}`);
   for (let count = plan.gateways; count > 0; count--) await site.start();
@@ -255,7 +274,8 @@ export async function randomRun(fixed: Partial<Plan> = {}) {
   await sleep(random.pick([0, 10_000]));
   world.haveFaultsEnded = true;
   for (const entity of unattended.flat()) void new Worker(world, entity).work();
-  await awaitProgress(world, world.keptMessages);
+  // Without kept messages, every delivery is that of a live one, whose receipt is checked below.
+  if (world.keptMessages > 0) await awaitProgress(world, world.keptMessages);
   // Those messages return together, and a receiver needs some seconds for their jobs.
   const [receiversWait, unseenLocksEnd] = [time.now, faultsEnd + lockMs + ACK_WAIT_MARGIN_MS + 10_000];
   do await sleep(1_000);

@@ -30,9 +30,13 @@ export const SCENARIOS: Record<string, () => Promise<void>> = {
   "token-unshared: a refused lock stays void after a stop or crash": () =>
     randomRun({ ...EXHAUSTED, gateways: 1, faults: ["stop", "crash"] }),
   "refusal-unsettled: refusals do not stop a prefetching receiver": () =>
-    randomRun({ ...JOBS, applications: ["prefetch", "ballast"], faults: ["pause"], faultMs: [50] }),
+    randomRun({ ...JOBS, applications: ["prefetch", "exhaustion"], faults: ["pause"], faultMs: [50] }),
   "retries-unpaced: kept messages do not starve live ones": () =>
     randomRun({ ...JOBS, applications: ["backlog"], faults: ["pause"], faultMs: [50] }),
+  "room-unpaid: the last message of full storage is settled": () =>
+    randomRun({ ...EXHAUSTED, applications: ["flood"], faults: ["pause"] }),
+  "details-uncut: long descriptions refuse no settlement": () =>
+    randomRun({ ...EXHAUSTED, applications: ["jobs", "ballast"], faults: ["pause"] }),
   "a stop waits for a lock that is moving to its gateway": adoptDuringStop,
   "a lock moves to a gateway that still has an earlier one": () => adoptBesideOutdatedHolder("outdated"),
   "a lock moves although another gateway still has an earlier one": () => adoptBesideOutdatedHolder("third"),

@@ -8,7 +8,7 @@ const LAWS: Record<string, string> = {
   "due-unlimited": "storage stays within its limit",
   "adoption-unstored": "a lock ",
   "crash-forgotten": "a lock ",
-  "growth-unmeasured": "storage stays within its limit",
+  "growth-unmeasured": "storage (stays within its limit|that gateways have filled refuses no settlement)",
   "credit-trusted": "(a stop waits for the whole job|a lock )",
   "deleted-unawaited": "a stop waits for the whole job",
   "address-ignored": "a stop waits for the whole job",
@@ -19,6 +19,8 @@ const LAWS: Record<string, string> = {
   "token-unshared": "a refusal ends its lock",
   "refusal-unsettled": "a waiting receiver gets every message",
   "retries-unpaced": "a receiver waits only for accepted work",
+  "room-unpaid": "storage that gateways have filled refuses no settlement",
+  "details-uncut": "storage that gateways have filled refuses no settlement",
 };
 
 it("Service Bus keeps every law with 20 seeds", TIMEOUT, async () => {
@@ -30,6 +32,7 @@ it("a gateway without a lease does not end a lock that another one adopts after 
 });
 
 it.for([
+  ["10201911", "a lock that one gateway is still adopting is not lost to a settlement at another"],
   ["100215", "a token that a restart of NATS has voided is not adopted beside a gateway that is still reconnecting"],
   ["100220", "a transaction settles a lock that its gateway has adopted anew"],
   ["300174", "a token from before the last gateway's stop does not take the next holder's lock after a crash"],

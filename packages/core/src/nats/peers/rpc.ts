@@ -29,7 +29,7 @@ interface Call {
 interface Answer {
   readonly value?: unknown;
   readonly error?: { readonly name: string; readonly message: string };
-  /** Sent instead of an answer above `max_payload`, with an error for versions that cannot read pages. */
+  /** Sent instead of an answer above `max_payload`. */
   readonly paged?: { readonly id: number; readonly pages: number };
 }
 
@@ -133,8 +133,7 @@ export class NatsRpc implements GatewayRpc {
     const id = ++this.#lastPagedId;
     this.#pages.set(id, pages);
     setTimeout(() => this.#pages.delete(id), PAGE_RETENTION_MS).unref();
-    const error = { name: "RangeError", message: "the answer exceeds max_payload" };
-    return JSON.stringify({ error, paged: { id, pages: pages.length } } satisfies Answer);
+    return JSON.stringify({ paged: { id, pages: pages.length } } satisfies Answer);
   }
 
   async #readPages(gateway: string, { id, pages }: NonNullable<Answer["paged"]>, timeout: number): Promise<Answer> {

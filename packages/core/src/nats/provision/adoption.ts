@@ -1,6 +1,6 @@
 /**
- * Decides which bucket may adopt a message stream without a recorded owner: one of an earlier release, or one made by
- * hand.
+ * Decides which bucket may adopt a message stream without a recorded owner: one of a format that records none, or
+ * one made by hand.
  *
  * The stream belongs to the bucket that records its queues, by name and id. If no bucket does, it belongs to the one
  * that a gateway wrote last. All gateways reach the same answer; where there is no evidence at all, a lock decides.

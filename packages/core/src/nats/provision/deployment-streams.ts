@@ -38,7 +38,7 @@ function ownOf<Info extends { readonly config: StreamSettings }>(
 function belongsTo({ stream, bucket }: Deployment, name: string, config: StreamSettings | undefined): boolean {
   const owner = config && ownerOf(config);
   if (owner !== undefined) return owner.stream === stream && owner.bucket === bucket;
-  // Earlier releases recorded no owner, and that of a stream that does not answer cannot be read.
+  // A stored stream may name no owner, and that of a stream that does not answer cannot be read.
   const hasFixedName = [stream, `KV_${bucket}`, serviceBusStream(stream)].includes(name);
   return hasFixedName || (config === undefined && name.startsWith(`${stream}_`));
 }

@@ -84,8 +84,7 @@ export class LeaderMover {
     const members = [leader, ...replicas.map(({ name = "" }) => name)];
     const spansLink = members.filter((name) => ends.includes(name)).length > 1;
     if (!spansLink || successor === "" || ends.includes(successor) || info.state.consumer_count === 0) return;
-    const moved = this.#moved.get(stream) ?? new Set();
-    this.#moved.set(stream, moved);
+    const moved = this.#moved.getOrInsertComputed(stream, () => new Set());
     await moveConsumerLeaders(this.#requests, stream, successor, moved);
   }
 }

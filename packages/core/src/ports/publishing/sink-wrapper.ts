@@ -15,6 +15,10 @@ export class SinkWrapper implements PublishSink {
     return this.#sink.publisher ?? this.#sink;
   }
 
+  get pauseUntil(): PublishSink["pauseUntil"] {
+    return this.#sink.pauseUntil;
+  }
+
   get blocksWhenFull(): boolean | undefined {
     return this.#sink.blocksWhenFull;
   }

@@ -1,8 +1,8 @@
 /**
  * The guard of an inlet keeps policies, deletions and the default exchange away from the inlet's queue and exchange.
- * It is a parameter of its virtual host, which earlier releases keep and ignore.
+ * It is a parameter of its virtual host.
  *
- * A guard names its queue's id, so one that an earlier release has left behind does not apply to a later queue.
+ * A guard names its queue's id, so one that has outlived its queue does not apply to a later queue.
  */
 import type { Settings, Topology } from "@amqp/topology";
 import { toName, toWord } from "@amqp/translator";

@@ -1,12 +1,10 @@
-/**
- * Muted health warnings. They are stored as parameters of their virtual host, which earlier releases keep and ignore.
- */
+/** Muted health warnings. They are stored as parameters of their virtual host. */
 import { createHash } from "node:crypto";
 import type { Settings } from "@amqp/topology";
 import type { SettingsChange } from "../settings-change.ts";
 
 const COMPONENT = "muted-warning";
-/** Earlier releases delete a mute of the first component if it names no object. */
+/** A mute for a pattern of names is stored under a component of its own. */
 const PATTERN_COMPONENT = "muted-warning-pattern";
 const MAX_PARAMETER_NAME_BYTES = 255;
 

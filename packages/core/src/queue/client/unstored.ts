@@ -56,8 +56,7 @@ export class UnstoredSettlements {
 
   async #store(owner: OwnerClient): Promise<void> {
     const upTo = this.#added;
-    const isStored = (await owner.request("ping", "store")) ?? !(await owner.request("count", null)).hasUnstoredAcks;
-    if (!isStored) return;
+    if (!(await owner.request("ping", "store"))) return;
     this.#resolved = Math.max(this.#resolved, upTo);
     this.#kept.splice(0, Math.max(0, this.#kept.length - (this.#added - upTo)));
   }

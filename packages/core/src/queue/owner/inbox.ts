@@ -44,7 +44,7 @@ export class Inbox {
   }
 
   #continue(): void {
-    for (let work = this.#work.peek(); work !== undefined; work = this.#work.peek()) {
+    for (let work = this.#work.peekFront(); work !== undefined; work = this.#work.peekFront()) {
       if (this.#owner.hasEnded() || !this.#run(work)) return;
       this.#work.shift();
     }

@@ -2,7 +2,7 @@
  * Length limits. The state enforces `drop-head` on what it knows of; here it learns of the rest. Under
  * `reject-publish`, a gateway stores messages only within the room that it has reserved here.
  */
-import { dropHeadLimit } from "../../policies/effective.ts";
+import { dropHeadLimit, keepsDeadLetters } from "../../policies/effective.ts";
 import { JetStreamUnavailable } from "../../ports/jetstream.ts";
 import { isWithin } from "../../routing/admission.ts";
 import { pause } from "../clock.ts";
@@ -37,7 +37,7 @@ export class Limits {
   readonly #reservations: Map<Gateway, Reservation> = new Map();
   #reserving: Promise<unknown> = Promise.resolve();
   #mayRereadAt = 0;
-  #isChecking: boolean = false;
+  #checking: Promise<boolean> | undefined;
 
   constructor(parts: QueueParts, reads: Reads) {
     this.#parts = parts;
@@ -45,16 +45,22 @@ export class Limits {
   }
 
   tick(): void {
-    const { state } = this.#parts;
     for (const tail of this.#tails.values()) tail.tick();
-    if (this.#isChecking || !state.needsBacklog || state.hasCredit || state.size.messages === 0) return;
-    this.#isChecking = true;
-    void this.#isNearLimit()
+    void this.watch();
+  }
+
+  /** Begins to follow the backlog if it is near a `drop-head` limit, and resolves to whether it is. Never rejects. */
+  watch(): Promise<boolean> | false {
+    const { state } = this.#parts;
+    if (!state.needsBacklog || state.hasCredit || state.size.messages === 0) return false;
+    this.#checking ??= this.#isNearLimit()
       .catch(() => false)
       .then((isNear) => {
-        this.#isChecking = false;
+        this.#checking = undefined;
         if (isNear && !this.#parts.hasEnded()) for (const tail of this.#allTails()) tail.follow();
+        return isNear;
       });
+    return this.#checking;
   }
 
   /** The cursors' filters are out of date, or the owner has ended. */
@@ -62,15 +68,17 @@ export class Limits {
     for (const tail of this.#tails.values()) tail.stop();
   }
 
-  /** Resolves when the messages that are over a `drop-head` limit have left the queue. */
-  async enforce(end: StreamEnd): Promise<void> {
+  /** Resolves when the messages that are over a `drop-head` limit have left the queue, or when it `givesUp`. */
+  async enforce(end: StreamEnd, givesUp: () => boolean = () => false): Promise<void> {
     const { state, log } = this.#parts;
     if (dropHeadLimit(state.policy) === undefined) return;
     const readAll = (isEnough: (storage: LevelStorage) => boolean): Promise<unknown> =>
       Promise.all(
         this.#parts
           .storages()
-          .map((storage) => this.#reads.readAll(storage, end, () => state.isCongested || isEnough(storage))),
+          .map((storage) =>
+            this.#reads.readAll(storage, end, () => state.isCongested || givesUp() || isEnough(storage)),
+          ),
       );
     await readAll(() => state.needsBacklog || state.hasCredit);
     if (!state.needsBacklog || state.hasCredit || !(await this.#isNearLimit())) return;
@@ -116,7 +124,9 @@ export class Limits {
       const unreserved = reserved.reduce(minus, { messages: maxLength, bytes: maxBytes });
       const isShared = reserved.length === 0 || isWithin(load, shareOf(unreserved));
       const ready = isShared ? await this.#size(minus(unreserved, load)) : unreserved;
-      const room = minus(unreserved, ready);
+      const free = minus(unreserved, ready);
+      // Dead letters that wait for their target for ever would otherwise fill the memory.
+      const room = keepsDeadLetters(state) ? minus(free, state.excessLetters) : free;
       if (isWithin(load, shareOf(room))) return { room: shareOf(room), isAll: false };
       if (reserved.length > 0) await this.#reclaim();
       else if (

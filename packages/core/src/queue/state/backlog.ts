@@ -27,13 +27,13 @@ export class Backlog {
 
   remove(sequences: ReadonlySet<number>): void {
     for (let left = this.length; left > 0; left--) {
-      const bytes = this.#sizes.peek() as number;
+      const bytes = this.#sizes.peekFront() as number;
       const sequence = this.shift() as number;
       if (!sequences.has(sequence)) this.add(sequence, bytes);
     }
   }
 
   removeUpTo(sequence: number): void {
-    while (this.length > 0 && (this.#sequences.peek() as number) <= sequence) this.shift();
+    while (this.length > 0 && (this.#sequences.peekFront() as number) <= sequence) this.shift();
   }
 }

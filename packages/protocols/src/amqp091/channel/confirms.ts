@@ -11,7 +11,7 @@ const MIN_CAPACITY = 64;
 /** A channel that never publishes needs no memory. */
 const NO_STATES: Uint8Array = new Uint8Array(0);
 
-export interface ConfirmListener {
+export interface ConfirmListener extends Pick<PublishSink, "pauseUntil"> {
   /** The confirm of that delivery tag. */
   confirmed(tag: number, stored: boolean): void;
   /** A publish outside of confirm mode was not stored: its client cannot be told. */
@@ -31,6 +31,7 @@ interface Waiter {
 export class Confirms implements PublishSink {
   /** False in confirm and transaction mode, where the client is told of a refusal. */
   blocksWhenFull: boolean = true;
+  readonly pauseUntil: PublishSink["pauseUntil"];
   readonly #listener: ConfirmListener;
   /** States of the publishes #base … #next − 1, by number & mask. */
   #states: Uint8Array = NO_STATES;
@@ -45,6 +46,7 @@ export class Confirms implements PublishSink {
 
   constructor(listener: ConfirmListener) {
     this.#listener = listener;
+    this.pauseUntil = listener.pauseUntil;
   }
 
   /** Enters confirm mode for later publishes. Idempotent. */

@@ -46,8 +46,7 @@ export class Usage {
 
   /** Counts a connection until the returned function is called. */
   add(user: string, traffic: TrafficCounts): () => void {
-    const open = this.#open.get(user) ?? new Set();
-    this.#open.set(user, open.add(traffic));
+    const open = this.#open.getOrInsertComputed(user, () => new Set()).add(traffic);
     return () => {
       if (open.delete(traffic) && open.size === 0) this.#open.delete(user);
     };

@@ -1,5 +1,5 @@
 // Commands run in the order in which they came, however long each takes.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CommandQueue } from "../../../src/amqp091/channel/command-queue.ts";
 
@@ -9,7 +9,7 @@ describe("CommandQueue", () => {
   it("law: each command runs once, in order, and none while an earlier one waits", async () => {
     const kinds = fc.array(fc.constantFrom("at once", "later"), { maxLength: 60 });
     await fc.assert(
-      fc.asyncProperty(kinds, async (commands) => {
+      fc.property(kinds, async (commands) => {
         const ran: number[] = [];
         let pending = 0;
         let waiting = 0;

@@ -1,5 +1,5 @@
 // Confirms: whatever the order of JetStream's answers, each is sent once and in order.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PublishOutcome } from "../../../../core/src/ports/jetstream.ts";
 import { Confirms } from "../../../src/amqp091/channel/confirms.ts";
@@ -32,8 +32,8 @@ const outcome = fc.constantFrom<PublishOutcome | "returned">(
 );
 
 describe("Confirms", () => {
-  it("law: each tag once, in order, acked exactly where it was stored or returned", () => {
-    fc.assert(
+  it("law: each tag once, in order, acked exactly where it was stored or returned", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ outcome, delay: fc.nat(300) }), { maxLength: 300 }),
         fc.nat(20),

@@ -1,5 +1,5 @@
 // Prefetch: how many deliveries may be unacknowledged, whatever the order of what happens.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Prefetch } from "../../../src/amqp091/channel/prefetch.ts";
 
@@ -13,8 +13,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe("Prefetch", () => {
-  it("law: out + left = limit; nothing goes out before it is opened; 0 is unlimited", () => {
-    fc.assert(
+  it("law: out + left = limit; nothing goes out before it is opened; 0 is unlimited", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
         const prefetch = new Prefetch();
         let limit: number | undefined;

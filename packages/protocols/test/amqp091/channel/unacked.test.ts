@@ -1,5 +1,5 @@
 // The ring of delivered and unsettled messages against a sorted map.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Unacked } from "../../../src/amqp091/channel/unacked.ts";
 
@@ -17,8 +17,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe("Unacked", () => {
-  it("law: it holds the unsettled deliveries, and returns them in the order of their tags", () => {
-    fc.assert(
+  it("law: it holds the unsettled deliveries, and returns them in the order of their tags", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
         const ring = new Unacked<string>();
         const model = new Map<number, string>();

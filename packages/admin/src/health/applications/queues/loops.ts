@@ -25,7 +25,7 @@ const SLOW_CONSUMER_REMEDIES: Readonly<Partial<Record<ReturnCause, string>>> = {
     "Raise the entity's LockDuration above the time that the receiver needs, or let the receiver renew the session's lock.",
 };
 
-/** The cause whose count has risen most; undefined if none has, as with a gateway of an earlier release. */
+/** The cause whose count has risen most; undefined if none has. */
 export function mainCause(before: Counts = {}, now: Counts = {}): ReturnCause | undefined {
   const rise = (cause: ReturnCause): number => (now[cause] ?? 0) - (before[cause] ?? 0);
   return (Object.keys(CAUSES) as ReturnCause[]).filter((cause) => rise(cause) > 0).sort((a, b) => rise(b) - rise(a))[0];

@@ -2,7 +2,8 @@
  * The reports on Service Bus entities: their counts and sizes from the stream, and their receivers and traffic from all
  * gateways.
  */
-import type { EntityUse, RunningBroker } from "@amqp/broker";
+import type { EntityUse } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import { addCounts, type DiscardCount, discardsByReason, type Inspector } from "@amqp/core/ports";
 import { natsNow } from "@amqp/jetstream/util";
 import type { ExploredEntity, ServiceBusExplorer } from "@amqp/servicebus";
@@ -16,7 +17,7 @@ import type { QueueHistory, Reading } from "./history.ts";
 /** Ages are looked up for at most this many entities: the longest ones. */
 const MAX_AGE_LOOKUPS = 500;
 
-type Broker = Pick<RunningBroker, "inspectors">;
+type Broker = Pick<ManagedBroker, "inspectors">;
 
 interface Uses {
   readonly byPath: ReadonlyMap<string, readonly EntityUse[]>;

@@ -7,9 +7,10 @@ import type { Session } from "../sessions.ts";
 import { ALLOW_UNCOUNTED, exchangeNamed, type Item, type Listed, missing, ofEach, shownArguments } from "./reports.ts";
 import { exchangeToStats } from "./totals.ts";
 
-export function listExchanges(session: Session, vhost?: string): Listed<shown.Exchange> {
+/** With `only`, the other exchanges may be missing. */
+export function listExchanges(session: Session, vhost?: string, only?: string): Listed<shown.Exchange> {
   return ofEach(session, vhost, async (management, name) => {
-    const publishes = Map.groupBy((await management.inspector.publishes()).items, ({ exchange }) => exchange);
+    const publishes = Map.groupBy((await management.inspector.publishes(only)).items, ({ exchange }) => exchange);
     const kind = {
       kind: "direct",
       durable: true,
@@ -19,7 +20,7 @@ export function listExchanges(session: Session, vhost?: string): Listed<shown.Ex
       applied: undefined,
       alternate: undefined,
     };
-    return [{ name: "", ...kind }, ...management.exchanges()].map((exchange) => ({
+    return [{ name: "", ...kind }, ...management.exchanges(only)].map((exchange) => ({
       name: exchange.name,
       vhost: name,
       type: exchange.kind,
@@ -38,7 +39,8 @@ export function listExchanges(session: Session, vhost?: string): Listed<shown.Ex
 const MAX_COUNTED_DELAYED = 10_000;
 
 export async function showExchange(session: Session, vhost: string, name: string): Promise<Item> {
-  const found = (await listExchanges(session, vhost)).find((exchange) => exchange.name === exchangeNamed(name));
+  const only = exchangeNamed(name);
+  const found = (await listExchanges(session, vhost, only)).find((exchange) => exchange.name === only);
   if (found === undefined) throw missing(await session.manage(vhost), "exchange", name, vhost);
   if (found.type !== "x-delayed-message") return found;
   // As in RabbitMQ, the count needs no right to read the exchange.
@@ -59,7 +61,8 @@ export interface BindingFilter {
 
 export function bindingsBetween(management: Management, filter: BindingFilter): ReturnType<typeof listedBindings> {
   const { exchange, queue, destination: to } = filter;
-  return listedBindings(management, queue)
+  // The default exchange has no bindings, so a question about a destination exchange lists those of no queue.
+  return listedBindings(management, queue, to === undefined ? exchange && exchangeNamed(exchange) : "")
     .filter(({ source }) => exchange === undefined || source === exchangeNamed(exchange))
     .filter((each) => to === undefined || (each.destination_type === "exchange" && each.destination === to));
 }

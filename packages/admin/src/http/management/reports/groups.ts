@@ -25,7 +25,7 @@ export function groupRefusals(refusals: readonly RefusalReport[], vhost: string)
       return {
         ...{ time, name, code, text: textIn(latest, vhost), user, peer, vhost, client, object },
         count: all.reduce((sum, { count = 1 }) => sum + count, 0),
-        first_time: Math.min(...all.map((each) => each.firstTime ?? each.time)),
+        first_time: Math.min(...all.map((each) => each.firstTime)),
         remedy: refusalRemedy(latest),
       };
     },

@@ -3,7 +3,7 @@
  * requests it samples Service Bus and every virtual host that this gateway has open.
  */
 
-import type { RunningBroker } from "@amqp/broker";
+import type { ManagedBroker } from "@amqp/broker/managed";
 import type { Inspector } from "@amqp/core/ports";
 import { UsualDuration } from "@amqp/util";
 import type { Logger } from "pino";
@@ -22,7 +22,7 @@ const INTERVAL_MS = 5_000;
 const PAUSE_RATIO = 100;
 const MAX_PAUSE_MS = 300_000;
 
-type Broker = Pick<RunningBroker, "inspectors" | "serviceBus" | "isAway">;
+type Broker = Pick<ManagedBroker, "inspectors" | "serviceBus" | "isAway">;
 
 export class Sampler {
   /** For an entity, `ready` is the active count, and `unacked` that of dead letters. */

@@ -74,7 +74,7 @@ export function sumOf(points: readonly Point[]): Point {
 
 export function sumStats(reports: readonly GatewayReport[]): Record<string, number> {
   return sumOf(
-    reports.map(({ traffic, discarded = 0, deadLettered = 0 }) => ({
+    reports.map(({ traffic, discarded, deadLettered }) => ({
       ...toStats(traffic),
       discard: discarded,
       dead_letter: deadLettered,
@@ -117,21 +117,13 @@ export function flowToStats({ published, delivered, acknowledged, dropped, retur
   };
 }
 
-const NONE: Metered = { count: 0, rate: 0 };
-
-/** `publish_out` counts a message once, however many queues it reaches. */
 export function exchangeToStats(gateways: readonly ExchangeTraffic[]): MessageStats {
-  const routed = gateways.map(({ count, rate, dropped = NONE, returned = NONE }) => ({
-    count: count - dropped.count - returned.count,
-    rate: Math.max(0, Math.round(10 * (rate - dropped.rate - returned.rate)) / 10),
-  }));
-  const dropped = gateways.map((each) => each.dropped ?? NONE);
-  const returned = gateways.map((each) => each.returned ?? NONE);
+  const all = (part: "queued" | "dropped" | "returned"): readonly Metered[] => gateways.map((each) => each[part]);
   return {
     ...toRated("publish_in", gateways),
-    ...toRated("publish_out", routed),
-    ...toRated("drop_unroutable", dropped),
-    ...toRated("return_unroutable", returned),
+    ...toRated("publish_out", all("queued")),
+    ...toRated("drop_unroutable", all("dropped")),
+    ...toRated("return_unroutable", all("returned")),
   };
 }
 

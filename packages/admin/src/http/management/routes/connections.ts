@@ -20,7 +20,7 @@ export const CONNECTION_ROUTES: readonly Route[] = [
   ),
   route("GET connections/:name", OBSERVER, {
     returns: shown.Connection,
-    run: async (request) => named(await listConnections(request.session), request),
+    run: async (request) => named(await listConnections(request.session, undefined, request.name), request),
   }),
   route("DELETE connections/:name", MEMBER, async ({ session, name, reason }, api) => {
     const [{ inspector }, { id, user }] = await findConnection(session, name);
@@ -46,14 +46,15 @@ export const CONNECTION_ROUTES: readonly Route[] = [
   list(
     "GET connections/:name/channels",
     OBSERVER,
-    async ({ session, name }) => (await listChannels(session)).filter((each) => each.connection_details.name === name),
+    async ({ session, name }) =>
+      (await listChannels(session, undefined, name)).filter((each) => each.connection_details.name === name),
     shown.Channel,
   ),
   list("GET channels", OBSERVER, ({ session }) => listChannels(session), shown.Channel),
   list("GET vhosts/:vhost/channels", MEMBER, ({ session, vhost }) => listChannels(session, vhost), shown.Channel),
   route("GET channels/:name", OBSERVER, {
     returns: shown.Channel,
-    run: async (request) => named(await listChannels(request.session), request),
+    run: async (request) => named(await listChannels(request.session, undefined, request.name), request),
   }),
   list("GET consumers/:vhost?", OBSERVER, ({ session, vhost }) => listConsumers(session, vhost), shown.Consumer),
 ];

@@ -5,20 +5,23 @@
 
 import { type Management, RABBITMQ_VERSION } from "@amqp/protocols";
 import * as v from "valibot";
-import { exportDefinitions, globalParameters } from "../../../definitions/export.ts";
+import { describeOverflow, type Overflow } from "../../../actions/overflow.ts";
+import { exportEntities } from "../../../definitions/entities.ts";
+import { exportDefinitions, globalParameters, notesOnExport } from "../../../definitions/export.ts";
 import { BadDefinitions, checkDefinitions, type Definitions } from "../../../definitions/format.ts";
-import { planImport, runImport, vhostsIn } from "../../../definitions/import.ts";
+import { countChanges, planImport, runImport, vhostsIn } from "../../../definitions/import.ts";
 import { isOutlet } from "../../../definitions/outlets.ts";
 import { exportUsers } from "../../../definitions/users.ts";
 import { oneOf, table } from "../../../input/fields.ts";
 import { NOT_FOR_TOKENS } from "../../../outlets/outlets.ts";
 import { runsShovels } from "../../../shovels/store.ts";
 import { ADMIN } from "../access.ts";
-import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok } from "../answer.ts";
+import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok, withDeleted } from "../answer.ts";
 import type { Body } from "../body.ts";
 import { unlessDeleted } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
 import { type RequestTo, type Route, route } from "../route.ts";
+import { SERVICE_BUS_ADMIN } from "./servicebus.ts";
 
 /** Proxies limit the size of headers; the log has all notes. */
 const MAX_NOTES_CHARS = 2_000;
@@ -36,15 +39,29 @@ type Request = RequestTo<":vhostName?">;
  * Exports all virtual hosts that the user may use, or one. The export of one omits its name, so another can import it.
  */
 async function writeDefinitions(
-  { session, audit, options, vhostName: vhost }: Request & { readonly options: v.InferOutput<typeof ExportOptions> },
-  { about, broker, isReadOnly }: Api,
+  request: Request & { readonly options: v.InferOutput<typeof ExportOptions> },
+  api: Api,
 ): Promise<Answer> {
+  const { session, audit, options, vhostName: vhost } = request;
+  const { about, broker, isReadOnly } = api;
   const hasSecrets = options.secrets === "true";
   if (hasSecrets && isReadOnly)
     throw forbidden("a read-only API shows no passwords: run amqp-gateway definitions export --secrets");
   const names = vhost === undefined ? await session.virtualHosts() : [vhost];
   const root = await session.root();
-  const read = async (name: string) => [await exportDefinitions(name, await session.manage(name), root, hasSecrets)];
+  const denial = entityDenial(request, api);
+  const entities = await exportEntities(
+    denial === undefined ? broker.serviceBus?.explorer.definitions : undefined,
+    hasSecrets,
+  );
+  const notes = [...entities.notes];
+  if (broker.serviceBus !== undefined && denial !== undefined && vhost === undefined)
+    notes.push(`left out: Service Bus entities: ${denial}`);
+  const read = async (name: string) => {
+    const management = await session.manage(name);
+    notes.push(...(await notesOnExport(name, management, root, hasSecrets)));
+    return [await exportDefinitions(name, management, root, hasSecrets)];
+  };
   const all =
     vhost === undefined
       ? (await Promise.all(names.map((name) => unlessDeleted(session, name, () => read(name))))).flat()
@@ -52,7 +69,7 @@ async function writeDefinitions(
   audit({ audit: "export", object: "definitions", request: { vhost, secrets: hasSecrets } });
   const items = <T extends { readonly vhost: string }>(lists: readonly (readonly T[])[]): readonly object[] =>
     lists.flat().map(({ vhost: own, ...item }) => (vhost === undefined ? { vhost: own, ...item } : item));
-  return ok({
+  const answer = ok({
     rabbit_version: RABBITMQ_VERSION,
     rabbitmq_version: RABBITMQ_VERSION,
     rabbitmq_definition_format: vhost === undefined ? "cluster" : "single_virtual_host",
@@ -70,15 +87,18 @@ async function writeDefinitions(
     queues: items(all.map(({ queues }) => queues)),
     exchanges: items(all.map(({ exchanges }) => exchanges)),
     bindings: items(all.map(({ bindings }) => bindings)),
+    ...entities.section,
   });
+  return { ...answer, headers: toHeader("export-notes", notes) };
 }
 
 /** Imports all items or none. Items without a virtual host get the one in the path. */
-async function readDefinitions(
-  { session, body, audit, vhostName: vhost = "/" }: Request & { readonly body: Body },
-  { auth, log, broker, limits }: Api,
-): Promise<Answer> {
+async function readDefinitions(request: Request & { readonly body: Body }, api: Api): Promise<Answer> {
+  const { session, body, audit, vhostName: vhost = "/" } = request;
+  const { auth, log, broker, limits } = api;
   const definitions = await parse(body, vhost);
+  const denial = definitions.servicebus_entities.length > 0 ? entityDenial(request, api) : undefined;
+  if (denial !== undefined) throw forbidden(`the file has Service Bus entities: ${denial}`);
   if (auth === "jwt" && definitions.parameters.some(isOutlet)) throw badRequest(NOT_FOR_TOKENS);
   const root = await session.manage("/");
   const present = await session.virtualHosts();
@@ -105,28 +125,44 @@ async function readDefinitions(
     broker.users,
     limits,
     runsShovels(auth),
+    broker.serviceBus?.explorer.definitions,
   ).catch(undo);
   if (plan.problems.length > 0) await undo(badRequest(`nothing was imported: ${plan.problems.join("; ")}`));
   for (const name of created) audit({ audit: "import", object: `vhost ${name}` });
+  const overflows: Overflow[] = [];
   const refusals = await runImport(
     plan,
     (_, made) => made && audit({ audit: "import", object: made.name, ...made.audit }),
+    (overflow) => overflows.push(overflow),
   );
   if (refusals.length > 0)
     throw badRequest(`the import stopped midway; correct this and import again: ${refusals.join("; ")}`);
-  const { notes } = plan;
-  if (notes.length === 0) return NO_CONTENT;
+  const notes = [...overflows.map(describeOverflow), ...plan.notes];
+  if (notes.length > 0) log.warn({ notes }, "definitions were imported with differences");
+  const counts = countChanges(plan);
   // RabbitMQ's tools expect a 204, which has no body.
-  log.warn({ notes }, "definitions were imported with differences");
-  return {
-    ...NO_CONTENT,
-    headers: {
-      "import-notes": notes
-        .join("; ")
-        .replace(/[^ -~]/g, "?")
-        .slice(0, MAX_NOTES_CHARS),
-    },
+  const headers = {
+    "import-created": `${counts.created + created.length}`,
+    "import-replaced": `${counts.replaced}`,
+    ...toHeader("import-notes", notes),
   };
+  return withDeleted(
+    overflows.reduce((sum, { messages }) => sum + messages, 0),
+    { ...NO_CONTENT, headers },
+  );
+}
+
+function toHeader(name: string, notes: readonly string[]): Readonly<Record<string, string>> {
+  const text = notes.join("; ").replace(/[^ -~]/g, "?");
+  return notes.length === 0 ? {} : { [name]: text.slice(0, MAX_NOTES_CHARS) };
+}
+
+/** Says why this request may not read or create Service Bus entities. */
+function entityDenial(request: Request, api: Api): string | undefined {
+  if (request.vhostName !== undefined) return "they belong to no virtual host, so use /api/definitions";
+  if (api.auth !== "none" && api.auth !== "users")
+    return "only the operator manages them, with amqp-gateway definitions";
+  return SERVICE_BUS_ADMIN.denial?.(request, api);
 }
 
 /** @throws Failure */

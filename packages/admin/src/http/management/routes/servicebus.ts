@@ -1,12 +1,17 @@
 /** The routes of the management API for Service Bus. An entity's path is one percent-encoded part of the URL. */
 
-import { CORRELATION_FIELDS, type ServiceBusAdministration, splitSubscription } from "@amqp/servicebus";
+import {
+  CORRELATION_FIELDS,
+  type RuleDescription,
+  type ServiceBusAdministration,
+  splitSubscription,
+} from "@amqp/servicebus";
 import * as v from "valibot";
 import { oneOf, only, parse, table, text } from "../../../input/fields.ts";
 import { Content, decodePayload, optionalTable } from "../../../input/objects.ts";
 import { sessionToJson, toRestMessage } from "../../servicebus/json.ts";
 import { type Access, ADMIN, MONITOR } from "../access.ts";
-import { badRequest, done, notFound, ok, stored } from "../answer.ts";
+import { badRequest, done, notFound, ok, stored, withDeleted } from "../answer.ts";
 import { parseBody } from "../body.ts";
 import { toList } from "../lists.ts";
 import { describeEntities, entityAges, listReceivers, readUses } from "../reports/entities.ts";
@@ -57,6 +62,14 @@ const CorrelationFilter = v.pipe(
   ),
 );
 
+const Filter = v.union([text, table], "SQL text or an object");
+
+/** @throws InvalidInput */
+function toRule(name: string, filter: v.InferOutput<typeof Filter>, action?: string): RuleDescription {
+  const checked = typeof filter === "string" ? filter : parse(CorrelationFilter, filter);
+  return { name, filter: checked, ...(action && { action }), createdAt: Date.now() };
+}
+
 /** @throws Failure */
 function editable(path: string): string {
   if (path.includes(":")) throw badRequest("an entity in a key's own namespace can be changed only with that key");
@@ -92,36 +105,46 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     },
   }),
   route("PUT servicebus/:entity", SERVICE_BUS_ADMIN, {
-    summary: "Creates an entity, or without `kind` changes the given `properties` of an existing one",
-    body: only({ kind: v.nullish(oneOf("queue", "topic", "subscription")), properties: optionalTable }),
-    audit: ["kind"],
-    run: async ({ entity, signal, body: { kind, properties } }, api) => {
+    summary:
+      "Creates an entity, or without `kind` changes the given `properties` of an existing one. A new subscription takes a `filter`",
+    body: only({
+      kind: v.nullish(oneOf("queue", "topic", "subscription")),
+      properties: optionalTable,
+      filter: v.optional(Filter),
+    }),
+    audit: ["kind", "filter"],
+    run: async ({ entity, signal, body: { kind, properties, filter } }, api) => {
       const given = Object.fromEntries(Object.entries(properties).map(([name, value]) => [name, String(value)]));
       const entities = open(api, signal);
       const present = await entities.get(editable(entity));
       const known = [...ENTITY_PROPERTIES, ...Object.keys(present?.properties ?? {})];
       parse(only(v.entriesFromList(known, v.optional(text))), given);
       const isNew = present === undefined || kind !== undefined;
-      if (isNew) await entities.create(kind ?? (splitSubscription(entity) ? "subscription" : "queue"), entity, given);
+      const newKind = kind ?? (splitSubscription(entity) ? "subscription" : "queue");
+      if (filter !== undefined && !(isNew && newKind === "subscription"))
+        throw badRequest("only a new subscription takes a filter: set a rule instead");
+      if (isNew)
+        await entities.create(newKind, entity, given, filter === undefined ? undefined : toRule("$Default", filter));
       else await entities.update(entity, (current) => ({ ...current, ...given }));
       return stored(isNew);
     },
   }),
   route("DELETE servicebus/:entity", SERVICE_BUS_ADMIN, {
     summary: "Deletes an entity with its messages",
-    run: ({ entity, signal }, api) => done(open(api, signal).delete(editable(entity))),
+    run: async ({ entity, signal }, api) => {
+      const entities = open(api, signal);
+      const counted = await entities.explorer.entity(editable(entity));
+      await entities.delete(entity);
+      const counts = counted.flatMap((each) => [each.active, each.scheduled, each.deadLetter, each.transferDeadLetter]);
+      return withDeleted(counts.reduce((sum, count) => sum + count, 0));
+    },
   }),
   route("PUT servicebus/:entity/rules/:name", SERVICE_BUS_ADMIN, {
     summary: "Sets a rule's `filter`, which is SQL or the fields of a correlation filter, and its `action`",
-    body: only({ filter: v.union([text, table], "SQL text or an object"), action: v.optional(text) }),
+    body: only({ filter: Filter, action: v.optional(text) }),
     audit: ["filter"],
     run: async ({ entity, name, signal, body: { filter, action } }, api) => {
-      const rule = {
-        name,
-        filter: typeof filter === "string" ? filter : parse(CorrelationFilter, filter),
-        ...(action && { action }),
-        createdAt: Date.now(),
-      };
+      const rule = toRule(name, filter, action);
       const entities = open(api, signal);
       const isNew = (await entities.rule(editable(entity), name)) === undefined;
       await (isNew ? entities.createRule(entity, rule) : entities.updateRule(entity, rule));
@@ -140,12 +163,15 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     "Lists the sessions",
   ),
   route("POST servicebus/:entity/send", SERVICE_BUS_ADMIN, {
-    summary: "Sends `payload` with `properties`, named as in `peek`",
+    summary: "Sends `payload` with `properties`, named as in `peek`, and reports whether it was stored",
     body: only(Content.entries),
     carries: "message",
     audit: false,
-    run: ({ entity, body, signal }, api) =>
-      done(open(api, signal).explorer.send(entity, toRestMessage(body.properties, decodePayload(body)))),
+    returns: shown.Sent,
+    run: async ({ entity, body, signal }, api) => {
+      const result = await open(api, signal).explorer.send(entity, toRestMessage(body.properties, decodePayload(body)));
+      return ok({ result });
+    },
   }),
   route("GET servicebus/:entity/match", SERVICE_BUS_MONITOR, {
     summary: "Lists the subscriptions that a message with the JSON `properties` would reach",

@@ -2,11 +2,13 @@
 
 import type { Management } from "@amqp/protocols";
 import * as v from "valibot";
-import { text } from "../../../input/fields.ts";
-import { Binding, Exchange, Queue } from "../../../input/objects.ts";
+import { deleteExchange, deleteQueue } from "../../../actions/deletions.ts";
+import { parse, text } from "../../../input/fields.ts";
+import { Binding, Content, Exchange, Queue } from "../../../input/objects.ts";
 import { type LimitedKind, lackOfRoom } from "../../../vhosts/quota.ts";
 import { type Access, MEMBER, USER, userWith } from "../access.ts";
-import { type Answer, done, Failure, found, notFound, ok, stored, unlessRefused } from "../answer.ts";
+import { type Answer, done, Failure, found, notFound, ok, stored, unlessRefused, withDeleted } from "../answer.ts";
+import { parseBody } from "../body.ts";
 import { toItem, toList } from "../lists.ts";
 import {
   bindingsBetween,
@@ -50,11 +52,13 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   route("DELETE queues/:vhost/:queue", USER, {
     options: conditions({ "if-unused": condition, "if-empty": condition }),
     run: async ({ management, queue, options: { "if-unused": ifUnused, "if-empty": ifEmpty } }) => {
-      found(await management.queue(queue));
-      return done(management.deleteQueue(queue, { ifUnused, ifEmpty }));
+      found(management.inspector.idOf("queue", queue) ?? (await management.queue(queue)));
+      return withDeleted(found(unlessRefused(await deleteQueue(management, queue, { ifUnused, ifEmpty }))).total);
     },
   }),
-  route("DELETE queues/:vhost/:queue/contents", USER, ({ management, queue }) => done(management.purgeQueue(queue))),
+  route("DELETE queues/:vhost/:queue/contents", USER, async ({ management, queue }) =>
+    withDeleted(unlessRefused(await management.purgeQueue(queue)).messages),
+  ),
   route("GET queues/:vhost/:queue/history", MEMBER, {
     summary: "Reports the depth and rates of the last hour",
     returns: shown.listOf(shown.Sample),
@@ -72,7 +76,7 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   route("PUT exchanges/:vhost/:exchange", userWith({ exchange: "configure" }), {
     body: Exchange,
     run: async ({ management, exchange, body: { auto_delete: autoDelete, ...body } }, api) => {
-      const isNew = !management.exchanges().some(({ name }) => name === exchange);
+      const isNew = management.exchanges(exchange).length === 0;
       checkRoom(management, api, "exchanges", () => isNew);
       unlessRefused(await management.declareExchange(exchange, { ...body, autoDelete }));
       return stored(isNew);
@@ -80,17 +84,23 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   }),
   route("DELETE exchanges/:vhost/:exchange", USER, {
     options: conditions({ "if-unused": condition }),
-    run: ({ management, exchange, options }) => {
-      found(management.exchanges().find(({ name }) => name === exchange));
-      return done(management.deleteExchange(exchange, { ifUnused: options["if-unused"] }));
+    run: async ({ management, exchange, options }) => {
+      found(management.exchanges(exchange)[0]);
+      return withDeleted(
+        unlessRefused(await deleteExchange(management, exchange, { ifUnused: options["if-unused"] })).total,
+      );
     },
   }),
   route("GET exchanges/:vhost/:exchange/route", MEMBER, {
-    summary: "Lists the queues that `routing_key` reaches",
+    summary: "Lists the queues that a message with `routing_key` and the JSON `properties` would reach",
     returns: shown.Reached,
-    options: v.object({ routing_key: v.optional(text, "") }),
+    options: v.object(v.entriesFromList(["routing_key", "properties"], v.optional(text, ""))),
     run: async ({ management, vhost, exchange, options }) => {
-      const queues = await management.inspector.queuesFor(exchangeNamed(exchange), options.routing_key);
+      const { properties } = parse(Content, {
+        payload: "",
+        properties: parseBody(Buffer.from(options.properties), { isFile: false }),
+      });
+      const queues = await management.queuesFor(exchangeNamed(exchange), options.routing_key, properties);
       if (queues === undefined) throw notFound(`there is no exchange ${JSON.stringify(exchange)} in ${vhost}`);
       return ok({ queues } satisfies shown.Reached);
     },
