@@ -6,7 +6,7 @@ const MAX_INDENT_LEVELS = 24;
 /** Indents JSON. Undefined if the text is not JSON. */
 export function formatJson(text: string): string | undefined {
   try {
-    JSON.parse(text);
+    JSON.parse(text.replace(/^\uFEFF/, ""));
   } catch {
     return undefined;
   }

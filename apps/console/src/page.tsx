@@ -7,7 +7,7 @@ import { type JSX, render } from "preact";
 import { useState } from "preact/hooks";
 import { logIn } from "./api/api.ts";
 import { useLive } from "./api/live.ts";
-import { currentLogin, onLoginChange } from "./api/login.ts";
+import { currentLogin, onLoginChange, wasRefused } from "./api/login.ts";
 import { resumeSession, signOn } from "./api/session.ts";
 import type { SignOnClient } from "./api/sign-on.ts";
 import { Trouble } from "./components/table.tsx";
@@ -72,6 +72,9 @@ function Login(): JSX.Element {
               Log in
             </button>
           </>
+        )}
+        {wasRefused() && error === undefined && (
+          <p role="status">Your login has expired, or its password or tags have changed. Log in again.</p>
         )}
         <Trouble error={error} />
         {auth !== undefined && hasPasswords && (

@@ -10,8 +10,17 @@ export type * from "../../../../packages/admin/src/http/management/responses.ts"
 /** The login is missing, wrong or expired. */
 class NotLoggedIn extends Error {}
 
-/** The gateway cannot answer now, as a rule because NATS is unavailable. */
+/** The gateway cannot be reached, or cannot answer now, as a rule because NATS is unavailable. */
 export class Unavailable extends Error {}
+
+/** The object does not exist, or the user may not use its virtual host. */
+export class NotFound extends Error {}
+
+const ERRORS: Readonly<Record<number, ErrorConstructor | typeof NotFound>> = {
+  401: NotLoggedIn,
+  404: NotFound,
+  503: Unavailable,
+};
 
 /** Logs in to the management API. Without a user, the password may be a token. @throws Error that says why not */
 export async function logIn(user: string, password: string, session?: ProviderSession): Promise<void> {
@@ -27,10 +36,10 @@ export async function logIn(user: string, password: string, session?: ProviderSe
       ...(minutes !== undefined && { endsAt: Date.now() + minutes * 60_000 }),
     });
   } catch (error) {
-    const text = isToken
-      ? "This token is not accepted, or has no management tag."
-      : "Login failed. Check the username and password.";
-    throw error instanceof NotLoggedIn ? new Error(text) : error;
+    if (!(error instanceof NotLoggedIn)) throw error;
+    if (error.message.startsWith("Not management user"))
+      throw new Error("This login is correct, but it has no management tag. Ask an administrator for one.");
+    throw new Error(isToken ? "This token is not accepted." : "Login failed. Check the username and password.");
   }
 }
 
@@ -44,6 +53,10 @@ async function request(
   // A browser would resolve these parts, and so send the request to another queue or virtual host.
   if (/\/\.\.?(\/|$)/.test(path.replace(/\?.*/s, "")))
     throw new Error("A browser cannot address the names . and ..: use the command line.");
+  const unanswered = (): Unavailable => {
+    const doubt = init.method === undefined ? "" : " It may have made the change: check before you repeat it.";
+    return new Unavailable(`The gateway is not responding.${doubt}`);
+  };
   const response = await fetch(`api/${path}`, {
     ...init,
     // Without this, the browser would ask for a password itself.
@@ -51,32 +64,40 @@ async function request(
     // A token has dots, which base64 has not.
     headers: { authorization: `${credential?.includes(".") ? "Bearer" : "Basic"} ${credential}`, accept },
   }).catch((error: unknown) => {
-    throw init.signal?.aborted === true ? error : new Error("The gateway is not responding.");
+    throw init.signal?.aborted === true ? error : unanswered();
   });
-  if (response.status === 401) {
-    dropLogin(credential);
-    throw new NotLoggedIn("Log in again.");
-  }
   if (response.ok) return response;
+  if (response.status === 401) dropLogin(credential);
   const { reason } = (await response.json().catch(() => ({}))) as { readonly reason?: string };
-  throw new (response.status === 503 ? Unavailable : Error)(
-    reason ?? `The gateway returned status ${response.status}.`,
-  );
+  // The gateway gives a reason, so this is a proxy that has waited in vain.
+  if (reason === undefined && response.status >= 500) throw unanswered();
+  throw new (ERRORS[response.status] ?? Error)(inWords(reason ?? `The gateway returned status ${response.status}.`));
+}
+
+/** The API words some refusals as RabbitMQ does, for its tools. */
+function inWords(reason: string): string {
+  if (reason === "Not Found") return "This object does not exist any more.";
+  return reason
+    .replace(/^SYNTAX_ERROR - (.+) is not a valid octet$/, "$1 is not a whole number from 0 to 255")
+    .replace(/: no_integer$/, ": it is not a whole number of milliseconds")
+    .replace(/\{value_negative,(.+?)\}/, "$1 is negative")
+    .replace(/\{value_zero,(.+?)\}/, "$1 is too small")
+    .replace(/\{value_too_large,(.+?)\}/, "$1 is too large")
+    .replace(/\{unacceptable_type,(.+?)\}/, "a value of the type $1 is not allowed");
+}
+
+/** Reads the answer with its headers. */
+export function read(path: string, signal?: AbortSignal): Promise<Response> {
+  return request(path, { signal: signal ?? null });
 }
 
 export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
-  return (await (await request(path, { signal: signal ?? null })).json()) as T;
+  return (await (await read(path, signal)).json()) as T;
 }
 
 /** Changes something. A body that is no file is sent as JSON. */
 export function send(method: "PUT" | "POST" | "DELETE", path: string, body: object = {}): Promise<Response> {
   return request(path, { method, body: body instanceof Blob ? body : JSON.stringify(body) });
-}
-
-/** A PUT replaces what has the same name, so a dialog that creates something checks the list first. @throws Error */
-export async function checkIsNew(list: string, noun: string, name: string): Promise<void> {
-  if ((await get<readonly { readonly name: string }[]>(list)).some((item) => item.name === name))
-    throw new Error(`The ${noun} ${name} already exists: edit it, or choose another name.`);
 }
 
 /** Reads an answer of JSON lines, and resolves to the last. Undefined if the answer ends before `isLast`. */

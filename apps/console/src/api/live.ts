@@ -1,6 +1,6 @@
 /** Polls the management API while the page is visible. */
 import { useEffect, useState } from "preact/hooks";
-import { get, Unavailable } from "./api.ts";
+import { get, NotFound, Unavailable } from "./api.ts";
 
 export interface Live<T> {
   /**
@@ -12,6 +12,8 @@ export interface Live<T> {
   readonly isCurrent: boolean;
   /** Why the latest request failed. */
   readonly error: string | undefined;
+  /** The object does not exist, so there is no data. */
+  readonly isGone: boolean;
 }
 
 /** The text of a failed request. */
@@ -19,7 +21,7 @@ export function failureOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** A path that is requested only once is retried while NATS is unavailable. */
+/** A path that is requested only once is retried while the gateway or NATS is unavailable. */
 const RETRY_DELAY_MS = 5_000;
 
 export const REFRESH_EVENT = "refresh";
@@ -33,6 +35,7 @@ interface Known<T> {
   readonly path?: string;
   readonly data?: T;
   readonly error?: string;
+  readonly isGone?: boolean;
 }
 
 const stem = (path = ""): string => path.replace(/\?.*/s, "");
@@ -58,7 +61,8 @@ export function useLive<T>(path: string | undefined, intervalMs: number): Live<T
       } catch (error) {
         if (signal.aborted) return;
         const text = failureOf(error);
-        setKnown((last) => ({ ...(stem(last.path) === stem(path) ? last : {}), path, error: text }));
+        const isGone = error instanceof NotFound;
+        setKnown((last) => ({ ...(stem(last.path) === stem(path) && !isGone ? last : {}), path, error: text, isGone }));
         if (intervalMs === 0 && error instanceof Unavailable) timer = setTimeout(() => void ask(), RETRY_DELAY_MS);
       }
       if (intervalMs > 0 && !document.hidden && !signal.aborted) timer = setTimeout(() => void ask(), intervalMs);
@@ -78,5 +82,10 @@ export function useLive<T>(path: string | undefined, intervalMs: number): Live<T
   }, [path, intervalMs]);
   const isKept = path !== undefined && stem(known.path) === stem(path);
   const isCurrent = known.path === path;
-  return { data: isKept ? known.data : undefined, error: isCurrent ? known.error : undefined, isCurrent };
+  return {
+    data: isKept ? known.data : undefined,
+    error: isCurrent ? known.error : undefined,
+    isCurrent,
+    isGone: isCurrent && known.isGone === true,
+  };
 }

@@ -38,9 +38,15 @@ const listeners: Set<() => void> = new Set();
 let login: SharedLogin | undefined = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null") ?? undefined;
 /** A tab takes another one's login only until it has had one. */
 let acceptsOffers = false;
+let isRefused = false;
 
 export function currentLogin(): Login | undefined {
   return login;
+}
+
+/** Whether the last login has ended because the gateway refused it. */
+export function wasRefused(): boolean {
+  return isRefused;
 }
 
 export function onLoginChange(listener: () => void): void {
@@ -51,7 +57,7 @@ export function onLoginChange(listener: () => void): void {
 export function shareLogin(): void {
   tabs.onmessage = ({ data: { asks, offers, drops } }: MessageEvent<TabMessage>) => {
     if (asks && login !== undefined) tell({ offers: login });
-    if (drops !== undefined && drops === login?.credential) store(undefined);
+    if (drops !== undefined && drops === login?.credential) store(undefined, { refused: true });
     if (offers === undefined || isLoggedOut(offers)) return;
     if (acceptsOffers || (offers.id === login?.id && offers.renewals > login.renewals)) store(offers);
   };
@@ -83,7 +89,7 @@ export function renewLogin(previous: Login, next: Login): void {
 export function dropLogin(credential: string | undefined): void {
   if (login === undefined || login.credential !== credential) return;
   tell({ drops: credential });
-  store(undefined);
+  store(undefined, { refused: true });
 }
 
 /** Ends the logins of all tabs. */
@@ -104,7 +110,8 @@ function tell(message: TabMessage): void {
   tabs.postMessage(message);
 }
 
-function store(next: SharedLogin | undefined): void {
+function store(next: SharedLogin | undefined, { refused = false } = {}): void {
+  isRefused = refused;
   login = next;
   acceptsOffers = false;
   if (next === undefined) sessionStorage.removeItem(STORAGE_KEY);

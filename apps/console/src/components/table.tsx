@@ -196,7 +196,7 @@ export function List<T>(props: ListProps<T>): JSX.Element {
     name,
     ...(fields === undefined ? {} : { columns: fields }),
   });
-  const { data, error } = useLive<Page<T>>(`${path}?${asked}`, POLL_INTERVAL_MS);
+  const { data, error, isGone } = useLive<Page<T>>(`${path}?${asked}`, POLL_INTERVAL_MS);
   const choose = (sort: string, down: boolean): void => change(route, { sort, down: down ? "1" : "", page: "" });
   const turn = (to: number): void => change(route, { page: to === 1 ? "" : `${to}` });
   return (
@@ -216,7 +216,7 @@ export function List<T>(props: ListProps<T>): JSX.Element {
             {data.total_count === 1 ? (one ?? what.slice(0, -1)) : what}
           </span>
         )}
-        {children}
+        {!isGone && children}
         {data !== undefined && data.page_count > 1 && <Pages page={data.page} pages={data.page_count} turn={turn} />}
       </div>
       {data === undefined ? <Waiting error={error} /> : <Trouble error={error} />}
@@ -249,6 +249,11 @@ export function Trouble({ error }: { readonly error: string | undefined }): JSX.
 /** Stands in for a view whose data has not arrived. */
 export function Waiting({ error }: { readonly error: string | undefined }): JSX.Element {
   return error === undefined ? <p class="faint">Loading…</p> : <Trouble error={error} />;
+}
+
+/** Stands in for the view of one object, such as `queue orders`, while there is no data. */
+export function Absent({ what, live }: { what: string; live: Pick<Live<unknown>, "error" | "isGone"> }): JSX.Element {
+  return <Waiting error={live.isGone ? `The ${what} is gone, or you may not see it.` : live.error} />;
 }
 
 /** The text of a table without rows, which is `none` only once its data has arrived. */

@@ -1,10 +1,12 @@
 /** Actions: a button opens a dialog that says what will happen, and nothing changes until it is submitted. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { send } from "../api/api.ts";
-import { useCapabilities } from "../api/capabilities.ts";
-import { failureOf, refresh } from "../api/live.ts";
+import { type Delayed, send, Unavailable } from "../api/api.ts";
+import { isPermitted, type Need, useCapabilities } from "../api/capabilities.ts";
+import { deletedBy } from "../api/changes.ts";
+import { failureOf, refresh, useLive } from "../api/live.ts";
 import { Trouble } from "../components/table.tsx";
+import { messages } from "../words.ts";
 import { Form } from "./fields.tsx";
 
 export interface Running {
@@ -33,19 +35,50 @@ interface ActionProps extends Dialog {
   readonly name?: string;
   /** The user needs this tag, or `administrator`. */
   readonly tag?: string;
+  readonly needs?: Need | undefined;
 }
 
-/** Returns the `run` of a dialog that sends one DELETE request. */
-export function deleting(path: string, result: string): Dialog["run"] {
-  return () => send("DELETE", path).then(() => result);
+/** Returns the `run` of a dialog that sends one DELETE request, unless `check` rejects. */
+export function deleting(path: string, result: string, check?: () => Promise<void>): Dialog["run"] {
+  return async () => {
+    await check?.();
+    return result + deletedBy(await send("DELETE", path));
+  };
+}
+
+const COUNT_POLL_INTERVAL_MS = 1_000;
+/** The gateway reads delayed messages to count them. */
+const DELAYED_POLL_INTERVAL_MS = 5_000;
+
+interface AtStakeProps<T> {
+  readonly path: string;
+  /** Counts the messages of the object at `path`. */
+  readonly of: (object: T) => number | null;
+  /** The action also deletes the object's delayed messages. */
+  readonly withDelayed?: boolean;
+}
+
+/** Says in an open dialog how many messages its action would delete now. */
+export function AtStake<T>({ path, of, withDelayed = false }: AtStakeProps<T>): JSX.Element {
+  // Only the RabbitMQ profile delays messages.
+  const mayDelay = useCapabilities().policies && withDelayed;
+  const { data, error } = useLive<T>(path, COUNT_POLL_INTERVAL_MS);
+  const delayed = useLive<Delayed>(mayDelay ? `${path}/delayed` : undefined, DELAYED_POLL_INTERVAL_MS);
+  const stored = data === undefined || error !== undefined ? null : of(data);
+  const unknown = data === undefined && error === undefined ? "Counting…" : "The number of messages is unknown.";
+  const isPartial = mayDelay && (delayed.error !== undefined || delayed.data?.complete !== true);
+  const total = `${isPartial ? "at least " : ""}${messages((stored ?? 0) + (delayed.data?.messages ?? 0))}`;
+  return <p aria-live="polite">{stored === null ? unknown : `At present, this would delete ${total}.`}</p>;
 }
 
 let open: (dialog: Dialog) => void = () => undefined;
 
-/** Absent on a read-only page. */
-export function Action({ label, name, tag, isPrimary, ...dialog }: ActionProps): JSX.Element | null {
-  const { read_only: isReadOnly, tags } = useCapabilities();
+/** Absent on a read-only page, and for a user who lacks the tag or the right. */
+export function Action({ label, name, tag, needs, isPrimary, ...dialog }: ActionProps): JSX.Element | null {
+  const capabilities = useCapabilities();
+  const { read_only: isReadOnly, tags } = capabilities;
   if (isReadOnly || (tag !== undefined && !tags.includes(tag) && !tags.includes("administrator"))) return null;
+  if (needs !== undefined && !isPermitted(capabilities, needs)) return null;
   return (
     <button
       type="button"
@@ -69,8 +102,7 @@ export function Dialogs(): JSX.Element {
     setNotice(undefined);
     setDialog(next);
   };
-  const close = (result?: string): void => {
-    setDialog(undefined);
+  const report = (result: string): void => {
     setNotice(result);
     noticeView.current = currentView();
   };
@@ -83,7 +115,7 @@ export function Dialogs(): JSX.Element {
   }, []);
   return (
     <>
-      {dialog !== undefined && <OpenDialog dialog={dialog} close={close} />}
+      {dialog !== undefined && <OpenDialog dialog={dialog} close={() => setDialog(undefined)} report={report} />}
       <div class="notices" aria-live="polite">
         {notice !== undefined && (
           <p class="notice">
@@ -98,7 +130,14 @@ export function Dialogs(): JSX.Element {
   );
 }
 
-function OpenDialog({ dialog, close }: { dialog: Dialog; close: (result?: string) => void }): JSX.Element {
+interface OpenDialogProps {
+  readonly dialog: Dialog;
+  readonly close: () => void;
+  readonly report: (result: string) => void;
+}
+
+/** Closing it stops an action that shows progress. Any other submitted action goes on, and still reports its result. */
+function OpenDialog({ dialog, close, report }: OpenDialogProps): JSX.Element {
   const { title, verb, isDestructive = false, children, run, next } = dialog;
   const element = useRef<HTMLDialogElement>(null);
   const ending = useRef(new AbortController());
@@ -116,23 +155,38 @@ function OpenDialog({ dialog, close }: { dialog: Dialog; close: (result?: string
     const form = new Form(new FormData(event.currentTarget as HTMLFormElement));
     setBusy(true);
     setError(undefined);
+    const { signal } = ending.current;
+    const view = currentView();
+    let isStoppable = false;
+    const onProgress: Running["progress"] = (text, fraction) => {
+      isStoppable = true;
+      setProgress([text, fraction]);
+    };
     try {
-      const running: Running = { signal: ending.current.signal, progress: (text, part) => setProgress([text, part]) };
-      result.current = await run(form, running);
+      result.current = await run(form, { signal, progress: onProgress });
       element.current?.close();
-      if (next !== undefined) location.hash = next;
+      if (next !== undefined && view === currentView()) location.hash = next;
+      if (signal.aborted) report(result.current);
     } catch (failure) {
-      setError(failureOf(failure));
+      if (!signal.aborted) setError(failureOf(failure));
+      // Without an answer, the action may have succeeded.
+      else if (!isStoppable) report(`${verb}${failure instanceof Unavailable ? "" : " failed"}: ${failureOf(failure)}`);
     }
     setBusy(false);
     setProgress(undefined);
-    if (next === undefined) refresh();
+    if (next === undefined || signal.aborted) refresh();
   };
-  const stopped =
-    isBusy && progress !== undefined ? `Stopped. ${progress[0]}. One more batch may still complete.` : undefined;
+  const onClose = (): void => {
+    ending.current.abort();
+    close();
+    if (result.current !== undefined) report(result.current);
+    else if (progress !== undefined)
+      report(`Stopped. The gateway's last report was “${progress[0]}”. It may have done more since: check the counts.`);
+    else if (isBusy) report("The request was already sent. Waiting for its result…");
+  };
 
   return (
-    <dialog ref={element} aria-labelledby="dialog-title" onClose={() => close(result.current ?? stopped)}>
+    <dialog ref={element} aria-labelledby="dialog-title" onClose={onClose}>
       <form onSubmit={(event) => void submit(event)}>
         <h2 id="dialog-title">{title}</h2>
         {children}
@@ -150,7 +204,7 @@ function OpenDialog({ dialog, close }: { dialog: Dialog; close: (result?: string
           <Trouble error={error} />
           <div class="actions end">
             <button type="button" onClick={() => element.current?.close()}>
-              {progress === undefined ? "Cancel" : "Stop"}
+              {progress !== undefined ? "Stop" : isBusy ? "Hide" : "Cancel"}
             </button>
             <button type="submit" class={isDestructive ? "primary danger" : "primary"} disabled={isBusy}>
               {verb}

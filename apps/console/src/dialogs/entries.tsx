@@ -5,6 +5,7 @@ import type { JSX } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useCapabilities } from "../api/capabilities.ts";
 import type { Key, Keys, ValueType } from "./keys.ts";
+import { withLineBreaksOf } from "./line-breaks.ts";
 import { type Row, toRows } from "./rows.ts";
 
 interface EntriesProps {
@@ -16,6 +17,7 @@ interface EntriesProps {
   readonly other?: string;
   /** The entries of `value` can be changed, but not removed. */
   readonly keepsEntries?: boolean;
+  readonly onChange?: (rows: readonly Row[]) => void;
 }
 
 interface Entry extends Row {
@@ -34,6 +36,7 @@ export function Entries({
   value = {},
   other,
   keepsEntries = false,
+  onChange,
 }: EntriesProps): JSX.Element {
   const hasProfile = useCapabilities().policies;
   const fieldset = useRef<HTMLFieldSetElement>(null);
@@ -44,6 +47,7 @@ export function Entries({
       known: keys[row.name]?.type === row.type ? keys[row.name] : undefined,
     })),
   );
+  useLayoutEffect(() => onChange?.(entries), [entries]);
   const add = (name: string, known?: Key): void => {
     const text = known?.choices !== undefined || known?.type === "boolean" ? known.example : "";
     setEntries([...entries, { name, type: known?.type ?? "text", text, id: ++lastId, known, isNew: true }]);
@@ -97,7 +101,8 @@ function EntryFields({ entry: { name, type, text, known, isNew }, noun, change, 
   const id = useId();
   const element = useRef<HTMLDivElement>(null);
   // An input would drop the line breaks.
-  const [isMultiline] = useState(/[\r\n]/.test(text));
+  const [first] = useState(text);
+  const isMultiline = /[\r\n]/.test(first);
   useLayoutEffect(() => {
     if (isNew) element.current?.querySelector<HTMLElement>("input, select")?.focus();
   }, [isNew]);
@@ -109,7 +114,7 @@ function EntryFields({ entry: { name, type, text, known, isNew }, noun, change, 
     "aria-label": known ? undefined : `Value of ${title}`,
     "aria-describedby": known && `${id}-hint`,
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
-      change({ text: currentTarget.value, original: undefined }),
+      change({ text: withLineBreaksOf(first, currentTarget.value), original: undefined }),
   };
   const typed = { autocomplete: "off", spellcheck: false };
   const changeType = (next: ValueType): void =>

@@ -41,6 +41,8 @@ interface FieldProps {
   readonly isRequired?: boolean;
   readonly isFixed?: boolean;
   readonly type?: "text" | "password" | "number" | "file";
+  /** The lowest and the highest number. */
+  readonly range?: readonly [min: number, max?: number];
   /** Makes it a text area of this many lines. */
   readonly rows?: number;
   /** Makes it a choice. */
@@ -65,7 +67,7 @@ export function Field(props: FieldProps): JSX.Element {
           ))}
         </select>
       ) : rows === undefined ? (
-        <input {...typed} type={type as "text"} />
+        <input {...typed} type={type as "text"} min={props.range?.[0]} max={props.range?.[1]} />
       ) : (
         <textarea {...typed} rows={rows} />
       )}

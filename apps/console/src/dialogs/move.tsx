@@ -1,6 +1,7 @@
 /** The actions that send messages back, move them elsewhere or delete them, with a progress bar. */
 import type { JSX } from "preact";
 import { type MoveProgress as Progress, postWithProgress } from "../api/api.ts";
+import type { Need } from "../api/capabilities.ts";
 import { count, messages } from "../words.ts";
 import { Action, type Running } from "./action.tsx";
 import { Field, type Form } from "./fields.tsx";
@@ -10,13 +11,20 @@ export interface Source {
   /** Its path in the API. */
   readonly path: string;
   readonly isServiceBus: boolean;
-  /** The messages that clients hold, which a queue does not list. */
-  readonly unacked?: number;
+  /** Absent for Service Bus. */
+  readonly vhost?: string;
+  /** How many messages an unfiltered list should have now. */
+  readonly listed: number | null;
+  /** Says where the messages are that the list leaves out, if there are any. */
+  readonly elsewhere?: string | undefined;
   /** Its messages can only be read: a stream queue, or a topic. */
   readonly isFixed: boolean;
   /** The link to a queue or entity that has dead-lettered a message. */
   readonly linkToOrigin: (origin: string) => string;
 }
+
+/** A move publishes its copies. */
+export const needToMove = ({ vhost }: Source): Need | undefined => (vhost === undefined ? undefined : [vhost, "write"]);
 
 interface MoveProps {
   readonly source: Source;
@@ -42,11 +50,11 @@ export function MoveActions(props: MoveProps): JSX.Element {
   return (
     <div class="actions">
       {back !== undefined && (
-        <Action {...common("Send back")} run={(_, running) => move({}, running)}>
+        <Action {...common("Send back")} needs={needToMove(source)} run={(_, running) => move({}, running)}>
           <p>The messages return to {back}. No other queue receives a copy.</p>
         </Action>
       )}
-      <Action {...common("Move")} run={(form, running) => move(targetOf(form), running)}>
+      <Action {...common("Move")} needs={needToMove(source)} run={(form, running) => move(targetOf(form), running)}>
         {source.isServiceBus ? (
           <Field name="target" label="Target" hint="A queue, a topic, or topic/Subscriptions/name." isRequired />
         ) : (
@@ -81,12 +89,18 @@ function targetOf(form: Form): object {
 
 export async function transfer(path: string, body: object, verb: string, running: Running): Promise<string> {
   running.progress("Counted 0 messages");
-  const { moved, total, skipped } = await postWithProgress<Progress>(path, body, running.signal, (step) => {
+  const result = await postWithProgress<Progress>(path, body, running.signal, (step) => {
     const others = step.passed === undefined ? "" : `, skipped ${count(step.passed)} others`;
     const fraction = step.moved / Math.max(1, step.total);
     if (step.phase === "counting") running.progress(`Counted ${messages(step.total)}${others}`);
     else running.progress(`${verb} ${count(step.moved)} of ${messages(step.total)}${others}`, fraction || undefined);
   });
-  const result = moved === total ? `${verb} ${messages(moved)}.` : `${verb} ${count(moved)} of ${messages(total)}.`;
-  return [result, ...skipped.map(({ cause, count: left }) => `${messages(left)} remained: ${cause}.`)].join(" ");
+  const { moved, skipped, missing = [] } = result;
+  const total = result.total + missing.length;
+  const named = `${missing.length === 1 ? "message" : "messages"} ${missing.join(", ")}`;
+  return [
+    moved === total ? `${verb} ${messages(moved)}.` : `${verb} ${count(moved)} of ${messages(total)}.`,
+    ...skipped.map(({ cause, count: left }) => `${messages(left)} remained: ${cause}.`),
+    ...(missing.length === 0 ? [] : [`Not found, perhaps because of a consumer: ${named}.`]),
+  ].join(" ");
 }

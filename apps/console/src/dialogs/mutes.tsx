@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { type Mute, pathOf, send, type Trouble } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
+import { findIn } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, Table } from "../components/table.tsx";
 import { duration } from "../words.ts";
@@ -9,6 +10,8 @@ import { Action, deleting } from "./action.tsx";
 import { Field } from "./fields.tsx";
 
 const POLL_INTERVAL_MS = 10_000;
+/** The API allows 31 days. */
+const MAX_MINUTES = 31 * 24 * 60;
 const READER_TAGS = ["policymaker", "monitoring", "administrator"];
 
 export type MutedObject = Pick<Mute, "vhost" | "type" | "name">;
@@ -45,10 +48,11 @@ function MuteAction({
         const minutes = form.text("minutes");
         const pattern = form.text("pattern");
         const [ofType, names] = pattern === "" ? [type, name] : [`${type}-pattern`, pattern];
-        await send("PUT", pathOf("mutes", vhost, ofType, names, form.text("kind")), {
-          after: minutes === "" ? null : 60 * Number(minutes),
-        });
-        return `Muted ${form.text("kind")} for the ${ofType} ${names}.`;
+        const [muted, after] = [form.text("kind"), minutes === "" ? null : 60 * Number(minutes)];
+        const earlier = await findIn(pathOf("mutes", vhost), { type: ofType, name: names, kind: muted });
+        await send("PUT", pathOf("mutes", vhost, ofType, names, muted), { after });
+        const period = after === null ? "" : ` It still warns after ${duration(1000 * after)}.`;
+        return `Muted ${muted} for the ${ofType} ${names}.${period}${earlier ? " This replaced its earlier mute." : ""}`;
       }}
     >
       <Field name="kind" label="Warning" value={kind} options={kinds[type] ?? []} />
@@ -57,7 +61,13 @@ function MuteAction({
         label="For all names that match"
         hint="A regular expression. Leave it empty for only this name."
       />
-      <Field name="minutes" label="Still warn after (minutes)" type="number" hint="Leave it empty to never warn." />
+      <Field
+        name="minutes"
+        label="Still warn after (minutes)"
+        type="number"
+        range={[1, MAX_MINUTES]}
+        hint="Leave it empty to never warn."
+      />
       <p>A muted warning raises no alert, and does not count for the status.</p>
     </Action>
   );

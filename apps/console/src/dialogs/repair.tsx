@@ -6,7 +6,8 @@ import { Action } from "./action.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field, type Form } from "./fields.tsx";
 import { MESSAGE_PROPERTIES, SERVICE_BUS_PROPERTIES } from "./keys.ts";
-import { type Source, transfer } from "./move.tsx";
+import { fitsTextArea, withLineBreaksOf } from "./line-breaks.ts";
+import { needToMove, type Source, transfer } from "./move.tsx";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -20,23 +21,16 @@ export function Repair({ message, source }: { readonly message: Message; readonl
   const { sequence, death } = message;
   const properties = without(message.properties, FIXED_PROPERTIES);
   const headers = without((message.properties.headers ?? {}) as Fields, FIXED_HEADERS);
-  // JSON has fewer types than an AMQP 1.0 map or list, which is therefore edited in its encoding.
-  const decoded = message.decoded?.from === "amqp-value" ? undefined : message.decoded;
-  const [body, encoding] =
-    decoded === undefined ? [message.payload, message.payload_encoding] : [decoded.text, "string"];
-  const json = encoding === "string" && /^\s*[[{]/.test(body) ? formatJson(body) : undefined;
-  const payload = json ?? body;
-  const compression = decoded?.from === "gzip" || decoded?.from === "deflate" ? decoded.from : undefined;
+  const { payload, encoding, compression } = toEditable(message);
+  const wasJson = encoding === "string" && /^\s*[[{]/.test(payload) && formatJson(payload) !== undefined;
   const toRequest = async (form: Form): Promise<object> => {
     const edited = form.object("properties");
     if ("headers" in edited) throw new Error("Enter headers in their own fields.");
-    // A text area turns every line break into a line feed.
-    const text = form.text("payload").replace(/\r\n?/g, "\n");
+    const written = withLineBreaksOf(payload, form.text("payload"));
     const isText = form.text("encoding") === "string";
-    const isJson = json !== undefined || /[/+]json\s*(;|$)/i.test(String(edited.content_type));
-    if (isText && isJson && !form.flag("unchecked")) checkJson(text);
-    const isSame = text === payload.replace(/\r\n?/g, "\n") && form.text("encoding") === encoding;
-    const written = body.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text;
+    const isJson = wasJson || /[/+]json\s*(;|$)/i.test(String(edited.content_type));
+    if (isText && isJson && !form.flag("unchecked")) checkJson(written);
+    const isSame = written === payload && form.text("encoding") === encoding;
     const content =
       isText && compression !== undefined
         ? { payload: await compress(written, compression), payload_encoding: "base64" }
@@ -55,6 +49,7 @@ export function Repair({ message, source }: { readonly message: Message; readonl
       name={`Edit and send message ${sequence}`}
       title={`Edit message ${sequence}`}
       verb="Send"
+      needs={needToMove(source)}
       run={async (form, running) => transfer(`${source.path}/repair`, await toRequest(form), "Repaired", running)}
     >
       <Field
@@ -89,6 +84,25 @@ export function Repair({ message, source }: { readonly message: Message; readonl
   );
 }
 
+interface Editable {
+  readonly payload: string;
+  readonly encoding: string;
+  readonly compression?: CompressionFormat;
+}
+
+/** The body exactly as it is: as text if a text area can keep it, and otherwise in base64. */
+function toEditable({ decoded, payload, payload_encoding: encoding }: Message): Editable {
+  // JSON has fewer types than an AMQP 1.0 map or list, which is therefore edited in its encoding.
+  if (decoded !== undefined && decoded.from !== "amqp-value" && fitsTextArea(decoded.text))
+    return {
+      payload: decoded.text,
+      encoding: "string",
+      ...(decoded.from !== "amqp-string" && { compression: decoded.from }),
+    };
+  if (encoding !== "string" || fitsTextArea(payload)) return { payload, encoding };
+  return { payload: toBase64(new TextEncoder().encode(payload)), encoding: "base64" };
+}
+
 function without(fields: Fields, names: RegExp): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.test(name)));
 }
@@ -105,7 +119,7 @@ function patchOf(before: Fields, after: Fields): Fields {
 /** @throws Error */
 function checkJson(text: string): void {
   try {
-    JSON.parse(text);
+    JSON.parse(text.replace(/^\uFEFF/, ""));
   } catch (error) {
     throw new Error(`The payload is not valid JSON (${(error as Error).message}). Correct it, or allow invalid JSON.`);
   }
@@ -114,6 +128,9 @@ function checkJson(text: string): void {
 /** Compresses the text, and resolves to the result in base64. */
 async function compress(text: string, format: CompressionFormat): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream(format));
-  const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
+  return toBase64(new Uint8Array(await new Response(stream).arrayBuffer()));
+}
+
+function toBase64(bytes: Uint8Array): string {
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Entity, get, pathOf, type Rule, send } from "../api/api.ts";
+import { checkUnchanged, find } from "../api/changes.ts";
 import { Action } from "./action.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field, type Form } from "./fields.tsx";
@@ -9,6 +10,7 @@ import { CORRELATION_FIELDS, ENTITY_PROPERTIES, type Keys, SEND_PROPERTIES } fro
 
 /** The longest time span of .NET. */
 const NEVER = "P10675199DT2H48M5.4775807S";
+const NO_FILTER = "none: every message";
 const MAY_BE_NEVER: readonly string[] = ["DefaultMessageTimeToLive", "AutoDeleteOnIdle"];
 
 export function describeProperty(value: string): string {
@@ -36,11 +38,13 @@ export function CreateEntity({ topic }: { readonly topic?: string }): JSX.Elemen
       run={async (form) => {
         const name = topic === undefined ? form.text("name") : `${topic}/Subscriptions/${form.text("name")}`;
         const kind = form.text("kind") || "subscription";
-        await send("PUT", pathOf("servicebus", name), { kind, properties: readProperties(form) });
+        const rule = topic === undefined || form.text("filter_kind") === NO_FILTER ? {} : { filter: readFilter(form) };
+        await send("PUT", pathOf("servicebus", name), { kind, properties: readProperties(form), ...rule });
         return `Created ${name}.`;
       }}
     >
       <Field name="name" label="Name" isRequired />
+      {topic !== undefined && <FilterFields />}
       <EntityFields isSubscription={topic !== undefined} />
     </Action>
   );
@@ -56,7 +60,8 @@ function EntityFields({ isSubscription }: { readonly isSubscription: boolean }):
   );
 }
 
-export function EditEntity({ entity: { name, kind, properties } }: { readonly entity: Entity }): JSX.Element {
+export function EditEntity({ entity }: { readonly entity: Entity }): JSX.Element {
+  const { name, kind, properties } = entity;
   // Whether an entity requires sessions or duplicate detection cannot change.
   const keys = Object.entries(ENTITY_PROPERTIES[kind]).filter(([key]) => !key.startsWith("Requires"));
   const shown = Object.fromEntries(
@@ -74,7 +79,12 @@ export function EditEntity({ entity: { name, kind, properties } }: { readonly en
       verb="Save"
       tag="administrator"
       run={async (form) => {
-        await send("PUT", pathOf("servicebus", name), { properties: readProperties(form, shown) });
+        const edited = readProperties(form, shown);
+        // Only the edited properties are sent, so changes of the others do not matter.
+        const touched = (of: Entity | undefined) =>
+          of && [of.kind, ...Object.keys(edited).map((key) => of.properties[key])];
+        checkUnchanged(`${kind} ${name}`, touched(entity), touched(await find<Entity>(pathOf("servicebus", name))));
+        await send("PUT", pathOf("servicebus", name), { properties: edited });
         return `Saved ${name}.`;
       }}
     >
@@ -94,13 +104,10 @@ export function EditRule({ subscription, rule }: { readonly subscription: string
       tag="administrator"
       run={async (form) => {
         const { rules } = await get<Entity>(pathOf("servicebus", subscription));
-        if (rule === undefined && rules.some(({ name }) => name === form.text("name")))
-          throw new Error(`The rule ${form.text("name")} already exists: edit it, or choose another name.`);
-        const filter =
-          form.text("kind") === "SQL"
-            ? form.text("filter")
-            : { ...form.object("fields"), properties: form.object("headers") };
-        const body = { filter, action: form.text("action") };
+        // Service Bus ignores the case of names.
+        const present = rules.find(({ name }) => name.toLowerCase() === form.text("name").toLowerCase());
+        checkUnchanged(`rule ${present?.name ?? form.text("name")}`, rule, present);
+        const body = { filter: readFilter(form), action: form.text("action") };
         await send("PUT", pathOf("servicebus", subscription, "rules", form.text("name")), body);
         return `Saved the rule ${form.text("name")}.`;
       }}
@@ -118,15 +125,28 @@ export function EditRule({ subscription, rule }: { readonly subscription: string
   );
 }
 
-function FilterFields({ filter }: Pick<Rule, "filter">): JSX.Element {
+/** Reads {@link FilterFields}. @throws Error */
+function readFilter(form: Form): string | object {
+  if (form.text("filter_kind") === "SQL") return form.text("filter");
+  return { ...form.object("fields"), properties: form.object("headers") };
+}
+
+/** Without a filter to begin with, the user may also choose none. */
+function FilterFields({ filter }: Partial<Pick<Rule, "filter">>): JSX.Element {
   const isSql = typeof filter === "string";
-  const first = isSql ? "SQL" : "correlation";
+  const first = filter === undefined ? NO_FILTER : isSql ? "SQL" : "correlation";
   const [kind, setKind] = useState<string>(first);
-  const { properties, ...fields }: { properties?: object } = isSql ? {} : filter;
+  const { properties, ...fields }: { properties?: object } = isSql ? {} : (filter ?? {});
   return (
     <>
-      <Field name="kind" label="Kind of filter" value={first} options={["SQL", "correlation"]} onChoice={setKind} />
-      {kind === "SQL" ? (
+      <Field
+        name="filter_kind"
+        label="Kind of filter"
+        value={first}
+        options={["SQL", "correlation"]}
+        onChoice={setKind}
+      />
+      {kind === NO_FILTER ? null : kind === "SQL" ? (
         <Field
           name="filter"
           label="SQL filter"
@@ -173,12 +193,14 @@ export function Send({ name }: { readonly name: string }): JSX.Element {
       verb="Send"
       tag="administrator"
       run={async (form) => {
-        await send("POST", pathOf("servicebus", name, "send"), {
+        const answer = await send("POST", pathOf("servicebus", name, "send"), {
           properties: readMessageProperties(form),
           payload: form.text("payload"),
           payload_encoding: form.flag("base64") ? "base64" : "string",
         });
-        return "Sent the message.";
+        const { result } = (await answer.json()) as { readonly result: string };
+        if (result === "unmatched") return "Not stored: no subscription takes the message.";
+        return result === "duplicate" ? "Not stored: duplicate detection has seen its id." : "Sent the message.";
       }}
     >
       <Field name="payload" label="Payload" rows={5} />

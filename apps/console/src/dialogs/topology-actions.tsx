@@ -1,6 +1,8 @@
 /** The dialogs that declare queues and exchanges, bind them, and publish. */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { type Binding, pathOf, send } from "../api/api.ts";
+import type { Need } from "../api/capabilities.ts";
+import { checkUnchanged, find, findIn } from "../api/changes.ts";
 import { Action, deleting } from "./action.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field } from "./fields.tsx";
@@ -15,9 +17,12 @@ export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element
       isPrimary
       title="Declare a queue"
       verb="Declare"
+      needs={[vhost, "configure"]}
       run={async (form) => {
         const type = form.text("type") === "default" ? {} : { "x-queue-type": form.text("type") };
-        await send("PUT", pathOf("queues", vhost, form.text("name")), {
+        const path = pathOf("queues", vhost, form.text("name"));
+        checkUnchanged(`queue ${form.text("name")}`, undefined, await find(path));
+        await send("PUT", path, {
           durable: form.flag("durable"),
           auto_delete: form.flag("auto_delete"),
           arguments: { ...type, ...form.object("arguments") },
@@ -41,8 +46,11 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
       isPrimary
       title="Declare an exchange"
       verb="Declare"
+      needs={[vhost, "configure"]}
       run={async (form) => {
-        await send("PUT", pathOf("exchanges", vhost, form.text("name")), {
+        const path = pathOf("exchanges", vhost, form.text("name"));
+        checkUnchanged(`exchange ${form.text("name")}`, undefined, await find(path));
+        await send("PUT", path, {
           type: form.text("type"),
           durable: form.flag("durable"),
           auto_delete: form.flag("auto_delete"),
@@ -69,10 +77,14 @@ export function Bind({ vhost, source, queue }: { vhost: string; source?: string;
       label="Add binding"
       title={queue === undefined ? `Bind to the exchange ${source}` : `Bind the queue ${queue}`}
       verb="Bind"
+      needs={[vhost, "write", queue]}
       run={async (form) => {
         const kind = form.text("kind") === "exchange" ? "e" : "q";
         const path = pathOf("bindings", vhost, "e", source ?? form.text("other"), kind, queue ?? form.text("other"));
-        await send("POST", path, { routing_key: form.text("key"), arguments: form.object("arguments") });
+        const binding = { routing_key: form.text("key"), arguments: form.object("arguments") };
+        // If an end is missing, the refusal of the binding names it.
+        checkUnchanged("binding", undefined, await findIn(path, binding).catch(() => undefined));
+        await send("POST", path, binding);
         return "Added the binding.";
       }}
     >
@@ -93,6 +105,7 @@ export function Unbind({ vhost, binding }: { readonly vhost: string; readonly bi
       name={`Unbind ${destination} from ${source} for the key ${key}`}
       title={`Unbind ${destination} from ${source}?`}
       verb="Unbind"
+      needs={[vhost, "write", destination]}
       isDestructive
       run={deleting(pathOf("bindings", vhost, "e", source, type.charAt(0), destination, id), "Removed the binding.")}
     >
@@ -111,6 +124,7 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
       isPrimary
       title={`Publish to ${queue ?? exchange}`}
       verb="Publish"
+      needs={[vhost, "write", exchange]}
       run={async (form) => {
         const [headers, properties] = [form.object("headers"), form.object("properties")];
         if ("headers" in properties) throw new Error("Enter headers in their own fields.");
@@ -141,13 +155,17 @@ interface RemoveProps {
   readonly path: string;
   /** A warning that says what else is lost. */
   readonly warning?: string;
+  /** Rejects if the path no longer leads to the object that the page has shown. */
+  readonly check?: () => Promise<void>;
   readonly label?: string;
   readonly next?: string;
   readonly tag?: string;
+  readonly needs?: Need;
+  readonly children?: ComponentChildren;
 }
 
 /** Deletes whatever the API has at a path, after a confirmation. */
-export function Remove({ what, path, warning = "", label, ...others }: RemoveProps): JSX.Element {
+export function Remove({ what, path, warning = "", check, label, children, ...others }: RemoveProps): JSX.Element {
   return (
     <Action
       {...others}
@@ -156,9 +174,10 @@ export function Remove({ what, path, warning = "", label, ...others }: RemovePro
       title={`Delete ${what}?`}
       verb="Delete"
       isDestructive
-      run={deleting(path, `Deleted ${what}.`)}
+      run={deleting(path, `Deleted ${what}.`, check)}
     >
       <p>{warning} This cannot be undone.</p>
+      {children}
     </Action>
   );
 }

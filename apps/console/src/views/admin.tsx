@@ -1,15 +1,15 @@
-/** The administrators' views: users and their permissions, virtual hosts, and definitions. */
+/** The administrators' views: users and their permissions, and virtual hosts. */
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { checkIsNew, get, pathOf, send } from "../api/api.ts";
+import { pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
+import { checkUnchanged, findIn } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
-import { actionsColumn, type Column, LiveTable, Section, Table, Trouble } from "../components/table.tsx";
-import { Action } from "../dialogs/action.tsx";
+import { actionsColumn, type Column, LiveTable, Section, Table } from "../components/table.tsx";
+import { Action, AtStake } from "../dialogs/action.tsx";
 import { Checks, Field } from "../dialogs/fields.tsx";
 import { Remove } from "../dialogs/topology-actions.tsx";
-import { download } from "../download.ts";
 import { linkTo } from "../route.ts";
 import { Limits, TopicPermissions } from "./restrictions.tsx";
 
@@ -20,6 +20,8 @@ interface User {
 
 type Permission = Readonly<Record<"user" | "vhost" | (typeof RIGHTS)[number], string>>;
 
+const USERS = "users?columns=name,tags";
+const NO_NAMES = "^$";
 const RIGHTS = ["configure", "write", "read"] as const;
 
 const TAGS: ReadonlyMap<string, string> = new Map([
@@ -40,7 +42,7 @@ export function Users({ vhosts }: { readonly vhosts: readonly string[] }): JSX.E
 }
 
 function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
-  const users = useLive<readonly User[]>("users?columns=name,tags", 0);
+  const users = useLive<readonly User[]>(USERS, 0);
   const permissions = useLive<readonly Permission[]>("permissions", 0);
   const hasProfile = useCapabilities().policies;
   const names = users.data?.map(({ name }) => name) ?? [];
@@ -62,7 +64,7 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
     { title: "Read", cell: ({ read }) => <code>{read}</code> },
     actionsColumn((each) => (
       <div class="actions">
-        <EditPermission users={[each.user]} vhosts={[each.vhost]} permission={each} />
+        <EditPermission users={[each.user]} vhosts={[each.vhost]} granted={[each]} permission={each} />
         <Remove
           what={`the access of ${each.user} to ${each.vhost}`}
           path={pathOf("permissions", each.vhost, each.user)}
@@ -78,7 +80,10 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
         </div>
         <LiveTable live={users} caption="Users" columns={userColumns} items={users.data} none="No users." />
       </section>
-      <Section title="Permissions" tools={<EditPermission users={names} vhosts={vhosts} />}>
+      <Section
+        title="Permissions"
+        tools={<EditPermission users={names} vhosts={vhosts} granted={permissions.data ?? []} />}
+      >
         <LiveTable
           live={permissions}
           caption="Permissions"
@@ -103,7 +108,7 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
       title={title}
       verb="Save"
       run={async (form) => {
-        if (user === undefined) await checkIsNew("users?columns=name", "user", form.text("name"));
+        checkUnchanged(`user ${form.text("name")}`, user, await findIn(USERS, { name: form.text("name") }));
         const password = form.text("password") === "" ? {} : { password: form.text("password") };
         await send("PUT", pathOf("users", form.text("name")), { tags: form.list("tags"), ...password });
         return `Saved the user ${form.text("name")}.`;
@@ -126,10 +131,11 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
 interface EditPermissionProps {
   readonly users: readonly string[];
   readonly vhosts: readonly string[];
+  readonly granted: readonly Permission[];
   readonly permission?: Permission;
 }
 
-function EditPermission({ users, vhosts, permission }: EditPermissionProps): JSX.Element {
+function EditPermission({ permission, ...choices }: EditPermissionProps): JSX.Element {
   const title =
     permission === undefined ? "Grant access" : `Edit the access of ${permission.user} to ${permission.vhost}`;
   return (
@@ -139,22 +145,38 @@ function EditPermission({ users, vhosts, permission }: EditPermissionProps): JSX
       title={title}
       verb="Save"
       run={async (form) => {
+        const [user, vhost] = [form.text("user"), form.text("vhost")];
+        const shown = choices.granted.find((each) => each.user === user && each.vhost === vhost);
+        checkUnchanged(`access of ${user} to ${vhost}`, shown, await findIn("permissions", { user, vhost }));
         const patterns = Object.fromEntries(RIGHTS.map((right) => [right, form.text(right)]));
-        await send("PUT", pathOf("permissions", form.text("vhost"), form.text("user")), patterns);
-        return `Saved the access of ${form.text("user")}.`;
+        await send("PUT", pathOf("permissions", vhost, user), patterns);
+        return `Saved the access of ${user}.`;
       }}
     >
-      <Field name="user" label="User" options={users} />
-      <Field name="vhost" label="Virtual host" options={vhosts} />
-      <Field name="configure" label="Configure" value={permission?.configure ?? ".*"} />
-      <Field name="write" label="Write" value={permission?.write ?? ".*"} />
-      <Field
-        name="read"
-        label="Read"
-        value={permission?.read ?? ".*"}
-        hint=".* for all names, ^$ for none, or ^(orders|invoices)$"
-      />
+      <PermissionFields {...choices} />
     </Action>
+  );
+}
+
+/** Shows the present rights of the chosen user in the chosen virtual host. */
+function PermissionFields({ users, vhosts, granted }: EditPermissionProps): JSX.Element {
+  const [user, setUser] = useState(users[0]);
+  const [vhost, setVhost] = useState(vhosts[0]);
+  const present = granted.find((each) => each.user === user && each.vhost === vhost);
+  return (
+    <>
+      <Field name="user" label="User" options={users} onChoice={setUser} />
+      <Field name="vhost" label="Virtual host" options={vhosts} onChoice={setVhost} />
+      {RIGHTS.map((right) => (
+        <Field
+          key={JSON.stringify([right, present])}
+          name={right}
+          label={right.replace(/./, (letter) => letter.toUpperCase())}
+          value={present?.[right] ?? NO_NAMES}
+          hint={right === "read" ? ".* for all names, ^$ for none, or ^(orders|invoices)$" : undefined}
+        />
+      ))}
+    </>
   );
 }
 
@@ -169,7 +191,12 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
             what={`the virtual host ${name}`}
             path={pathOf("vhosts", name)}
             warning="All its queues and messages will be deleted."
-          />
+          >
+            <AtStake
+              path={pathOf("vhosts", name)}
+              of={({ messages }: { readonly messages?: number }) => messages ?? null}
+            />
+          </Remove>
         ),
     ),
   ];
@@ -183,8 +210,10 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
             title="New virtual host"
             verb="Create"
             run={async (form) => {
-              await send("PUT", pathOf("vhosts", form.text("name")));
-              return `Created the virtual host ${form.text("name")}.`;
+              const name = form.text("name");
+              checkUnchanged(`virtual host ${name}`, undefined, await findIn("vhosts?columns=name", { name }));
+              await send("PUT", pathOf("vhosts", name));
+              return `Created the virtual host ${name}.`;
             }}
           >
             <Field name="name" label="Name" isRequired />
@@ -194,40 +223,5 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
       <Table caption="Virtual hosts" columns={isEditable ? columns : columns.slice(0, 1)} items={vhosts} none="" />
       {isEditable && <Limits kind="vhost" owners={vhosts} />}
     </>
-  );
-}
-
-export function Definitions(): JSX.Element {
-  const [error, setError] = useState<string>();
-  const save = async (): Promise<void> => {
-    download("definitions.json", JSON.stringify(await get("definitions"), undefined, 2));
-    setError(undefined);
-  };
-  return (
-    <section class="card">
-      <h2>Back up or copy the configuration</h2>
-      <p>
-        A definitions file contains the exchanges, queues, bindings, policies and users in RabbitMQ's format. It
-        contains no messages.
-      </p>
-      <div class="actions">
-        <button type="button" onClick={() => void save().catch(({ message }: Error) => setError(message))}>
-          Export
-        </button>
-        <Action
-          label="Import"
-          title="Import definitions"
-          verb="Import"
-          run={async (form) => {
-            const notes = (await send("POST", "definitions", form.file("file"))).headers.get("import-notes");
-            return `Imported the definitions.${notes === null ? "" : ` Notes: ${notes}`}`;
-          }}
-        >
-          <p>Users and policies of the same name are replaced. If any item is refused, nothing is imported.</p>
-          <Field name="file" label="File" type="file" isRequired />
-        </Action>
-      </div>
-      <Trouble error={error} />
-    </section>
   );
 }

@@ -6,7 +6,7 @@ import { useLive } from "../api/live.ts";
 import { IN_AND_OUT, isOfAll, rateColumn, totalOf, UNACKED, vhostColumn } from "../components/columns.tsx";
 import { type Line, LiveRates, UNROUTABLE } from "../components/history.tsx";
 import { ConnectionLink } from "../components/links.tsx";
-import { type Column, Facts, List, LiveTable, numberColumn, Trouble, Waiting } from "../components/table.tsx";
+import { Absent, type Column, Facts, List, LiveTable, numberColumn, Trouble } from "../components/table.tsx";
 import { Action, deleting } from "../dialogs/action.tsx";
 import { linkTo, type Route } from "../route.ts";
 import { count, duration } from "../words.ts";
@@ -56,7 +56,7 @@ const CONNECTIONS: readonly Column<Connection>[] = [
   { title: "State", sort: "state", cell: (connection) => <State connection={connection} /> },
   { title: "User", sort: "user", cell: ({ user }) => user },
   { title: "Protocol", sort: "protocol", cell: ({ protocol }) => <span class="whole">{protocol}</span> },
-  { title: "Client", cell: ({ client_properties: { product = "" } }) => <span class="words">{String(product)}</span> },
+  { title: "Client", cell: ({ client_properties: { product = "" } }) => String(product) },
   numberColumn("Channels", "channels", ({ channels }) => count(channels)),
   UNACKED,
   ...IN_AND_OUT,
@@ -113,9 +113,10 @@ const LINES: readonly Line[] = [
 
 export function ConnectionPage({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
   const path = pathOf("connections", name);
-  const { data, error } = useLive<Connection>(path, 5_000);
+  const live = useLive<Connection>(path, 5_000);
+  const { data, error } = live;
   const channels = useLive<readonly Channel[]>(`${path}/channels`, 2_000);
-  if (data === undefined) return <Waiting error={error} />;
+  if (data === undefined) return <Absent what={`connection ${name}`} live={live} />;
   const { user, protocol, node, connected_at: since, client_properties: properties } = data;
   return (
     <>
@@ -132,6 +133,9 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
             run={deleting(path, "Closed the connection.")}
           >
             <p>Its unacknowledged messages are requeued, and its exclusive queues are deleted.</p>
+            {protocol === "AMQP 1.0" && (
+              <p>Messages that a Service Bus SDK has locked return only when their locks expire.</p>
+            )}
           </Action>
         </div>
       </div>

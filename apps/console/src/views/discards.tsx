@@ -78,7 +78,7 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
   const [search, reason] = [route.query.get("search") ?? "", route.query.get("reason") ?? ""];
   const asked = new URLSearchParams({
     ...of,
-    ...(search && { search }),
+    ...(search.trim() && { search: search.trim() }),
     ...(reason && { reason }),
     count: `${MAX_ROWS}`,
   });

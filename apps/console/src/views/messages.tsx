@@ -3,10 +3,10 @@
  * and origin.
  */
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { DeadLetterGroup as Group, DeadLetterGroups as Groups, Message } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import { refresh, useLive } from "../api/live.ts";
+import { REFRESH_EVENT, refresh, useLive } from "../api/live.ts";
 import { type Search, SearchForm, usePeek } from "../components/search.tsx";
 import { actionsColumn, type Column, Table, Trouble } from "../components/table.tsx";
 import { MoveActions, type Source } from "../dialogs/move.tsx";
@@ -22,7 +22,6 @@ const FILTERS = ["reason", "origin", "state", "session", "message_id", "correlat
 const EMPTY_LIST = {
   reading: "Reading…",
   stopped: "None so far.",
-  done: "No messages.",
   failed: "The messages could not be loaded.",
 } as const;
 
@@ -52,11 +51,23 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
   const [picked, setPicked] = useState<ReadonlySet<number>>(new Set());
   const isReadOnly = useCapabilities().read_only || source.isFixed;
   const page = found.slice(0, PAGE_SIZE);
-  const selected = page.filter(({ sequence }) => picked.has(sequence));
+  // The ticks stay from page to page, until a search, a refresh or an action may have changed the list.
+  useEffect(() => {
+    const clear = (): void => setPicked(new Set());
+    addEventListener(REFRESH_EVENT, clear);
+    return () => {
+      removeEventListener(REFRESH_EVENT, clear);
+      clear();
+    };
+  }, [JSON.stringify(filter)]);
+  const isFiltered = Object.keys(filter).length > 0;
+  useEffect(() => {
+    if (state === "done" && page.length === 0 && offset === 0 && !isFiltered) refresh();
+  }, [source.listed]);
   const hasDeaths = page.some(({ death }) => death !== undefined);
   // The groups stay while a search has found nothing yet.
   const hadDeaths = useRef(false);
-  if (hasDeaths || (state === "done" && Object.keys(filter).length === 0)) hadDeaths.current = hasDeaths;
+  if (hasDeaths || (state === "done" && !isFiltered)) hadDeaths.current = hasDeaths;
   const back = hasDeaths ? "the queues that dead-lettered them" : undefined;
   const filterText = Object.entries(filter).map(([name, value]) => `${name.replace("_", " ")} “${value}”`);
   const all = filterText.length === 0 ? "all messages" : `all messages with ${filterText.join(" and ")}`;
@@ -100,7 +111,7 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
               </button>
             </span>
           )}
-          {!isReadOnly && page.length > 0 && selected.length === 0 && (
+          {!isReadOnly && page.length > 0 && picked.size === 0 && (
             <MoveActions
               source={source}
               selection={filter}
@@ -110,11 +121,19 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
               mayDelete={source.isServiceBus}
             />
           )}
-          {selected.length > 0 && (
+          {picked.size > 0 && (
+            <span>
+              {count(picked.size)} selected.{" "}
+              <button type="button" onClick={() => setPicked(new Set())}>
+                Select none
+              </button>
+            </span>
+          )}
+          {picked.size > 0 && (
             <MoveActions
               source={source}
-              selection={{ sequences: selected.map(({ sequence }) => sequence) }}
-              what={messages(selected.length)}
+              selection={{ sequences: [...picked] }}
+              what={messages(picked.size)}
               suffix="selected"
               back={back}
             />
@@ -147,16 +166,19 @@ export function Messages({ route, source }: { readonly route: Route; readonly so
             </li>
           ))}
           {page.length === 0 && (
-            <li class="none">
-              {state === "done" && source.unacked
-                ? "No ready messages. The Consumers tab lists the unacknowledged ones."
-                : EMPTY_LIST[state]}
-            </li>
+            <li class="none">{state === "done" ? whyEmpty(source, offset, isFiltered) : EMPTY_LIST[state]}</li>
           )}
         </ul>
       </section>
     </>
   );
+}
+
+function whyEmpty({ listed, elsewhere }: Source, offset: number, isFiltered: boolean): string {
+  if (offset > 0) return "The list ends before this page.";
+  if (isFiltered) return "No message matches.";
+  if (listed) return "No messages were ready when this list was read.";
+  return elsewhere === undefined ? "No messages." : `No ready messages. ${elsewhere}`;
 }
 
 /** The messages that consumers keep returning. The ordinary list misses them while a consumer holds them. */
@@ -217,11 +239,7 @@ function DeadLetters({ route, source }: { readonly route: Route; readonly source
     },
     {
       title: "Origin",
-      cell: ({ origin }) => (
-        <a class="words" href={source.linkToOrigin(origin)}>
-          {origin}
-        </a>
-      ),
+      cell: ({ origin }) => <a href={source.linkToOrigin(origin)}>{origin}</a>,
     },
     { title: "Messages", isNumber: true, cell: (group) => count(group.count) },
     { title: "Latest", cell: ({ newest }) => <span class="whole">{dateTime(newest)}</span> },

@@ -1,7 +1,8 @@
 /** The policies and operator policies of a virtual host. */
 
 import type { JSX } from "preact";
-import { checkIsNew, pathOf, send } from "../api/api.ts";
+import { pathOf, send } from "../api/api.ts";
+import { checkUnchanged, deletedBy, findIn } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
 import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
@@ -59,7 +60,12 @@ function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.
     actionsColumn((policy) => (
       <div class="actions">
         <EditPolicy kind={{ ...kind, vhost: policy.vhost }} policy={policy} />
-        <Remove what={`the ${noun} ${policy.name}`} path={pathOf(list, policy.vhost, policy.name)} tag={tag} />
+        <Remove
+          what={`the ${noun} ${policy.name}`}
+          path={pathOf(list, policy.vhost, policy.name)}
+          warning="If another policy then applies to a queue, its limits can remove messages."
+          tag={tag}
+        />
       </div>
     )),
   ];
@@ -100,14 +106,15 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
       isPrimary={policy === undefined && !kind.isOperator}
       tag={tag}
       run={async (form) => {
-        if (policy === undefined) await checkIsNew(path, noun, form.text("name"));
-        await send("PUT", `${path}/${pathOf(form.text("name"))}`, {
+        const name = form.text("name");
+        checkUnchanged(`${noun} ${name}`, policy, await findIn(path, { name }));
+        const response = await send("PUT", `${path}/${pathOf(name)}`, {
           pattern: form.text("pattern"),
           "apply-to": form.text("target"),
           priority: Number(form.text("priority")),
           definition: form.object("definition"),
         });
-        return `Saved the ${noun} ${form.text("name")}.`;
+        return `Saved the ${noun} ${name}.${deletedBy(response)}`;
       }}
     >
       <Field name="name" label="Name" value={policy?.name} isRequired isFixed={policy !== undefined} />
@@ -121,7 +128,10 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
         value={policy?.definition}
         other="key"
       />
-      <p>Lowering a limit can immediately remove messages from the matching queues.</p>
+      <p>
+        Lowering a limit can immediately remove messages from the matching queues. A queue expiry deletes the unused
+        ones with their messages.
+      </p>
     </Action>
   );
 }

@@ -1,6 +1,7 @@
 /** The administrators' tables and forms for limits and topic permissions. */
 import type { JSX } from "preact";
 import { pathOf, send } from "../api/api.ts";
+import { checkUnchanged, find, findIn } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
@@ -21,6 +22,8 @@ interface Limit {
   readonly value: number;
 }
 
+type OwnerLimits = Record<Kind, string> & { readonly value: Record<string, number> };
+
 interface LimitsProps {
   readonly kind: Kind;
   readonly owners: readonly string[];
@@ -28,7 +31,7 @@ interface LimitsProps {
 
 export function Limits({ kind, owners }: LimitsProps): JSX.Element {
   const { title } = LIMITS[kind];
-  const live = useLive<readonly (Record<Kind, string> & { value: Record<string, number> })[]>(`${kind}-limits`, 0);
+  const live = useLive<readonly OwnerLimits[]>(`${kind}-limits`, 0);
   const limits = live.data?.flatMap((each) =>
     Object.entries(each.value).map(([name, value]) => ({ owner: each[kind], name, value })),
   );
@@ -60,10 +63,11 @@ function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Lim
       title={title}
       verb="Save"
       run={async (form) => {
-        await send("PUT", pathOf(`${kind}-limits`, form.text("owner"), form.text("name")), {
-          value: Number(form.text("value")),
-        });
-        return `Saved ${form.text("name")} of ${form.text("owner")}.`;
+        const [of, name, value] = [form.text("owner"), form.text("name"), Number(form.text("value"))];
+        const [present] = (await find<readonly OwnerLimits[]>(pathOf(`${kind}-limits`, of))) ?? [];
+        checkUnchanged(`limit ${name} of ${of}`, limit?.value, present?.value[name]);
+        await send("PUT", pathOf(`${kind}-limits`, of, name), { value });
+        return value < 0 ? `${of} now has no limit ${name}.` : `Saved ${name} of ${of}.`;
       }}
     >
       <Field name="owner" label={owner} options={owners} />
@@ -72,6 +76,7 @@ function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Lim
         name="value"
         label="Value"
         type="number"
+        range={[-1]}
         value={limit?.value.toString()}
         hint="0 allows none, and -1 removes the limit."
         isRequired
@@ -136,9 +141,12 @@ function EditTopicPermission({
       title={title}
       verb="Save"
       run={async (form) => {
-        const body = { exchange: form.text("exchange"), write: form.text("write"), read: form.text("read") };
-        await send("PUT", pathOf("topic-permissions", form.text("vhost"), form.text("user")), body);
-        return `Saved the topic permission of ${form.text("user")}.`;
+        const [user, vhost, exchange] = [form.text("user"), form.text("vhost"), form.text("exchange")];
+        const present = await findIn("topic-permissions", { user, vhost, exchange });
+        checkUnchanged(`topic permission of ${user} for ${exchange}`, permission, present);
+        const body = { exchange, write: form.text("write"), read: form.text("read") };
+        await send("PUT", pathOf("topic-permissions", vhost, user), body);
+        return `Saved the topic permission of ${user}.`;
       }}
     >
       <Field name="user" label="User" options={users} />

@@ -1,11 +1,12 @@
 /** The dynamic shovels of a virtual host, with their state. The API masks their passwords. */
 
 import type { JSX } from "preact";
-import { checkIsNew, pathOf, send } from "../api/api.ts";
+import { pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
+import { checkUnchanged, findIn } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
-import { actionsColumn, type Column, Table, Trouble } from "../components/table.tsx";
+import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
 import { Action, deleting } from "../dialogs/action.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { Field } from "../dialogs/fields.tsx";
@@ -29,6 +30,8 @@ type Shovel = {
   readonly reason?: string;
   readonly forwarded?: number;
   readonly failed?: number;
+  readonly pending?: number;
+  readonly src_stream?: string;
   readonly last_error?: string;
 } & Readonly<Partial<Record<`${"src" | "dest"}_${"uri" | "queue" | "exchange" | "subject"}`, string>>>;
 
@@ -102,11 +105,29 @@ function kindOf(value: Value): Kind {
   return value["dest-protocol"] === "nats" ? CALLS_TO_NATS : MESSAGES;
 }
 
+const REMOTE_LOSS =
+  "This shovel reads an exchange of another broker through a temporary queue. The messages that wait there will be lost.";
+
+/** Without a source queue, the shovel declares one of its own. */
+const readsExchange = (value: Value): boolean =>
+  value["src-exchange"] !== undefined && value["src-queue"] === undefined;
+
+/** A URI of this broker has no host. */
+function readsRemoteExchange(value: Value): boolean {
+  const hasHost = (uri: unknown): boolean => /^[^/?]/.test(String(uri).replace(/^\w+:\/\/([^/]*@)?/, ""));
+  return readsExchange(value) && [value["src-uri"]].flat().some(hasHost);
+}
+
+function deletionWarning(value: Value): string {
+  if (readsRemoteExchange(value)) return REMOTE_LOSS;
+  return readsExchange(value) ? "The shovel's queue is unbound, and stays until it is empty." : "";
+}
+
 export function Shovels({ route, vhost }: { readonly route: Route; readonly vhost: string }): JSX.Element {
   const { tags } = useCapabilities();
   const chosen = isOfAll(route) ? [] : [vhost];
   const mayEdit = tags.includes(TAG) || tags.includes("administrator");
-  const { data = [], error } = useLive<readonly Shovel[]>(pathOf("shovels", ...chosen), POLL_INTERVAL_MS);
+  const live = useLive<readonly Shovel[]>(pathOf("shovels", ...chosen), POLL_INTERVAL_MS);
   const stored = useLive<readonly StoredShovel[]>(mayEdit ? parameterPath(...chosen) : undefined, POLL_INTERVAL_MS);
   const columns: readonly Column<Shovel>[] = [
     { title: "Name", cell: ({ name }) => name },
@@ -123,13 +144,21 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
     { title: "Source", cell: (shovel) => <End shovel={shovel} end="src" /> },
     { title: "Destination", cell: (shovel) => <End shovel={shovel} end="dest" /> },
     { title: "Forwarded", isNumber: true, cell: ({ forwarded }) => forwarded },
+    { title: "Pending", isNumber: true, cell: ({ pending }) => pending },
     actionsColumn(({ name, vhost }) => {
       const shovel = stored.data?.find((each) => each.name === name && each.vhost === vhost);
       return (
         <div class="actions">
           {shovel !== undefined && <EditShovel shovel={shovel} />}
-          <Restart vhost={vhost} name={name} />
-          <Remove what={`the shovel ${name}`} path={parameterPath(vhost, name)} tag={TAG} />
+          {shovel !== undefined && <Restart shovel={shovel} />}
+          {shovel !== undefined && (
+            <Remove
+              what={`the shovel ${name}`}
+              path={parameterPath(vhost, name)}
+              warning={deletionWarning(shovel.value)}
+              tag={TAG}
+            />
+          )}
         </div>
       );
     }),
@@ -145,11 +174,11 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
           ))
         )}
       </div>
-      <Trouble error={error} />
-      <Table
+      <LiveTable
+        live={live}
         caption="Shovels"
         columns={columns}
-        items={data}
+        items={live.data}
         none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one. With a NATS end, it carries events or calls."
       />
     </>
@@ -162,6 +191,7 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
     return (
       <span>
         NATS subject <code>{subject}</code>
+        {end === "src" && shovel.src_stream !== undefined && ` in stream ${shovel.src_stream}`}
       </span>
     );
   const what =
@@ -188,7 +218,7 @@ function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: strin
       tag={kind.tag}
       run={async (form) => {
         const name = form.text("name");
-        await checkIsNew(parameterPath(vhost), "shovel", name);
+        checkUnchanged(`shovel ${name}`, undefined, await findIn(parameterPath(vhost), { name }));
         const entries = Object.entries(form.object("definition"));
         const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !isOptional(key, kind)));
         await send("PUT", parameterPath(vhost, name), { value });
@@ -212,17 +242,19 @@ function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: Store
       verb="Save"
       tag={tag}
       run={async (form) => {
+        checkUnchanged(`shovel ${name}`, value, (await findIn<StoredShovel>(parameterPath(vhost), { name }))?.value);
         await send("PUT", parameterPath(vhost, name), { value: form.object("definition") });
         return `Saved the shovel ${name}.`;
       }}
     >
       <Entries name="definition" label="Definition" keys={keys} value={value} other="key" />
       <p>An unchanged URI keeps its password.</p>
+      {readsRemoteExchange(value) && <p>{REMOTE_LOSS}</p>}
     </Action>
   );
 }
 
-function Restart({ vhost, name }: { readonly vhost: string; readonly name: string }): JSX.Element {
+function Restart({ shovel: { vhost, name, value } }: { readonly shovel: StoredShovel }): JSX.Element {
   return (
     <Action
       label="Restart"
@@ -232,7 +264,7 @@ function Restart({ vhost, name }: { readonly vhost: string; readonly name: strin
       tag={TAG}
       run={deleting(pathOf("shovels", "vhost", vhost, name, "restart"), `Restarted the shovel ${name}.`)}
     >
-      <p>The shovel requeues its unconfirmed messages and reconnects.</p>
+      <p>{readsRemoteExchange(value) ? REMOTE_LOSS : "The shovel requeues its unconfirmed messages and reconnects."}</p>
     </Action>
   );
 }

@@ -1,0 +1,64 @@
+/** Exports and imports the definitions, and says what an export leaves out and what an import has changed. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { read, send } from "../api/api.ts";
+import { useCapabilities } from "../api/capabilities.ts";
+import { deletedBy } from "../api/changes.ts";
+import { failureOf } from "../api/live.ts";
+import { Trouble } from "../components/table.tsx";
+import { Action } from "../dialogs/action.tsx";
+import { Check, Field, Form } from "../dialogs/fields.tsx";
+import { download } from "../download.ts";
+
+export function Definitions(): JSX.Element {
+  const [outcome, setOutcome] = useState<{ readonly error?: string; readonly result?: string }>({});
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const form = new Form(new FormData(event.currentTarget as HTMLFormElement));
+    setOutcome({});
+    exportFile(form.flag("secrets")).then(
+      (result) => setOutcome({ result }),
+      (failure) => setOutcome({ error: failureOf(failure) }),
+    );
+  };
+  return (
+    <section class="card">
+      <h2>Back up or copy the configuration</h2>
+      <p>
+        A definitions file contains the exchanges, queues, bindings, policies, shovels and users in RabbitMQ's format,
+        and the Service Bus entities. It contains no messages.
+      </p>
+      <form class="tools" onSubmit={submit}>
+        <button type="submit">Export</button>
+        {!useCapabilities().read_only && (
+          <Check name="secrets" label="Include secrets, such as the shovels' passwords" />
+        )}
+      </form>
+      <p role="status">{outcome.result}</p>
+      <Trouble error={outcome.error} />
+      <Action label="Import" title="Import definitions" verb="Import" run={(form) => importFile(form.file("file"))}>
+        <p>
+          Users, permissions, policies and shovels of the same name are replaced, and a lower length limit deletes
+          messages. If any item is refused, nothing is imported.
+        </p>
+        <Field name="file" label="File" type="file" isRequired />
+      </Action>
+    </section>
+  );
+}
+
+async function exportFile(hasSecrets: boolean): Promise<string> {
+  const response = await read(`definitions?secrets=${hasSecrets}`);
+  download("definitions.json", JSON.stringify(await response.json(), undefined, 2));
+  return `Exported the definitions.${notesIn(response, "export-notes")}`;
+}
+
+async function importFile(file: Blob): Promise<string> {
+  const response = await send("POST", "definitions", file);
+  const counts = `${response.headers.get("import-created")} created, ${response.headers.get("import-replaced")} replaced`;
+  return `Imported the definitions. Items: ${counts}.${deletedBy(response)}${notesIn(response, "import-notes")}`;
+}
+
+function notesIn({ headers }: Response, name: string): string {
+  return headers.has(name) ? ` Notes: ${headers.get(name)}` : "";
+}
