@@ -84,6 +84,15 @@ describe("events from NATS", () => {
       ]);
   });
 
+  it("keep headers that are not listed, except those that steer the broker", async () => {
+    const received = await listenToExchange("tenants");
+    await define(http(), "tenants", subjectToExchange("tenants", "tenants"));
+    const own = Object.fromEntries(numbered("h", 40).map((text) => [text.replace(" ", "-"), text]));
+    nats.publish("tenants", "1", { headers: toHeaders({ ...own, "tenant-id": "acme", CC: "other", "x-delay": "9" }) });
+    const { properties } = await until(() => received[0] ?? false);
+    expect(properties.headers).toEqual({ ...own, "tenant-id": "acme", "x-nats-seen": expect.any(String) });
+  });
+
   it("that can never be stored are counted and reported, and block no other", async () => {
     const received = await listenToExchange("picky");
     await define(http(), "picky", subjectToExchange("picky.>", "picky"));
@@ -106,7 +115,7 @@ describe("events from NATS", () => {
       if (bytes > 0 || sent % 1_000 === 0) await nats.flush();
     }
     await expect.poll(stateOf(http(), name)).toMatchObject({ state: "blocked", pending: kept, failed: count - kept });
-    expect(await warningOf(name)()).toMatchObject({ remedy: expect.stringContaining("inlet") });
+    expect(await warningOf(name)()).toMatchObject({ remedy: expect.stringContaining("src-stream") });
     await http().ask("DELETE", `parameters/shovel/%2F/${name}`);
   });
 });
@@ -151,19 +160,39 @@ describe("events to NATS", () => {
     expect(await warningOf("keyless")()).toBeUndefined();
   });
 
-  it("reach a stream on their subject, unless that stream feeds the gateway", async () => {
-    const { streams } = await jetstreamManager(nats);
-    await streams.add({ name: "TEAM", subjects: ["team.>"] });
-    await streams.update("AMQP", {
-      sources: [{ name: "TEAM", subject_transforms: [{ src: "team.in.>", dest: "amqp.team.>" }] }],
-    });
-    await define(http(), "circle", toNats("circle", "team.in.x", EVENTS), "terminated");
-    expect(await stateOf(http(), "circle")()).toMatchObject({ reason: expect.stringContaining("would come back") });
+  it("reach a stream on their subject", async () => {
+    await (await jetstreamManager(nats)).streams.add({ name: "TEAM", subjects: ["team.>"] });
     await define(http(), "stored", toNats("stored", "team.out", EVENTS));
     (await open(1)).sendToQueue("stored", Buffer.from("kept"));
     const stream = await jetstream(nats).streams.get("TEAM");
     await expect.poll(async () => (await stream.getMessage({ seq: 1 }))?.string()).toBe("kept");
   });
+});
+
+it("an event's subject can equal its routing key in both directions, and a useless wildcard is refused", async () => {
+  const [amqpSide, natsSide] = [await listenToExchange("same", "topic"), await listenToSubject("orders.>")];
+  await define(http(), "same-in", subjectToExchange("orders.>", "same", { "dest-exchange-key": "orders.>" }));
+  await define(http(), "same-out", exchangeToSubject("same", "orders.>", { "src-exchange-key": "orders.>" }));
+  nats.publish("orders.created", "from NATS");
+  await until(() => amqpSide.length === 1);
+  (await open(1)).publish("same", "orders.eu.sent", Buffer.from("from AMQP"));
+  await expect.poll(() => natsSide.map(({ subject }) => subject)).toEqual(["orders.created", "orders.eu.sent"]);
+  expect(amqpSide.map(({ fields }) => fields.routingKey)).toEqual(["orders.created", "orders.eu.sent"]);
+  for (const value of [
+    subjectToExchange("a.#", "same"),
+    subjectToExchange("a", "same", { "dest-exchange-key": "a.>" }),
+  ])
+    expect(await http().ask("PUT", "parameters/shovel/%2F/useless", { value })).toMatchObject({ status: 400 });
+});
+
+it("status warns if the gateway's stream has sources", async () => {
+  const { streams } = await jetstreamManager(nats);
+  await streams.add({ name: "SOURCED", subjects: ["sourced"] });
+  await streams.update("AMQP", { sources: [{ name: "SOURCED" }] });
+  await expect
+    .poll(async () => (await http().get("status")).troubles)
+    .toContainEqual(expect.objectContaining({ kind: "stream-has-sources" }));
+  await streams.update("AMQP", { sources: [] });
 });
 
 describe("an event never returns", () => {

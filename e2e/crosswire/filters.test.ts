@@ -53,7 +53,7 @@ const bindings = fc.array(
 
 describe("JetStream and the translator agree", () => {
   it("accepts the antichain of any bindings as filters, and delivers each matching message once", async () => {
-    for (const [round, drawn] of fc.sample(bindings, { numRuns: 60, seed: 1326 }).entries()) {
+    for (const [round, drawn] of (await fc.sample(bindings, { numRuns: 60, seed: 1326 })).entries()) {
       const given = drawn.flatMap(([kind, exchange, key]) => {
         const filters = toFilters(kind, exchange, key);
         return isFault(filters) ? [] : filters;
@@ -70,7 +70,7 @@ describe("JetStream and the translator agree", () => {
     const filter = fc
       .tuple(fc.array(fc.constantFrom("a", "*"), { maxLength: 2 }), fc.constantFrom("a", "*", ">"))
       .map(([head, last]) => ["amqp", ...head, last].join("."));
-    const pairs = fc.sample(fc.tuple(filter, filter), { numRuns: 120, seed: 10138 });
+    const pairs = await fc.sample(fc.tuple(filter, filter), { numRuns: 120, seed: 10138 });
     const verdicts = { taken: 0, refused: 0 };
     for (const [round, [a, b]] of pairs.entries()) {
       const refused = await delivered(`pair-${round}`, [a, b]).then(

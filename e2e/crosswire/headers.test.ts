@@ -109,22 +109,31 @@ describe.each(["hip", "rabbitmq"])("under the profile %s", (profile) => {
     expect((await get(channel, "dead")).properties.headers).toMatchObject({ traceparent: TRACE });
   });
 
-  it("the largest message is still stored, without plain headers", async () => {
+  it("the largest message has its plain headers, and keeps x-death as a dead letter", async () => {
     const channel = await open();
-    await channel.assertQueue("large");
+    await channel.assertQueue("large-dead");
+    await channel.assertQueue("large", { deadLetterExchange: "", deadLetterRoutingKey: "large-dead" });
     const next = await listen("amqp._.large");
-    const options = { headers: { tenant: "t".repeat(1_000), traceparent: "p".repeat(1_000) } };
-    // 1,100 bytes are reserved for the origin, and the properties take 2,720 as base64.
-    const size = (native.nats.info?.max_payload ?? 0) - 1_100 - 26 - 2_720;
-    for (const [bytes, names] of [
-      [size, []],
-      [size - 8_000, ["traceparent", "tenant"]],
-    ] as const) {
-      channel.sendToQueue("large", Buffer.alloc(bytes), options);
-      await channel.waitForConfirms();
-      expect(Object.keys(plainHeaders(await next()))).toEqual(names);
-      expect((await get(channel, "large")).properties.headers).toEqual(options.headers);
-    }
+    const headers = { tenant: "t".repeat(1_000), traceparent: "p".repeat(1_000) };
+    // 1,100 bytes are reserved for the origin and 4,096 for x-death, and the properties take 2,720 as base64.
+    const size = (native.nats.info?.max_payload ?? 0) - 1_100 - 4_096 - 26 - 2_720;
+    channel.sendToQueue("large", Buffer.alloc(size), { headers });
+    await channel.waitForConfirms();
+    expect(plainHeaders(await next())).toEqual(headers);
+    channel.reject(await get(channel, "large"), false);
+    const letter = await get(channel, "large-dead");
+    expect(letter.properties.headers).toMatchObject({ ...headers, "x-death": [{ reason: "rejected" }] });
+
+    const refused = await open();
+    refused.on("error", () => undefined).sendToQueue("large", Buffer.alloc(size + 100), { headers });
+    await expect(refused.waitForConfirms()).rejects.toThrow();
+  });
+
+  it("a value from NATS may be any text", async () => {
+    const channel = await open();
+    await channel.assertQueue("cities");
+    await native.stream.publish("amqp._.cities", "x", { headers: toHeaders({ tenant: "Zürich" }) });
+    expect((await get(channel, "cities")).properties.headers).toEqual({ tenant: "Zürich" });
   });
 
   it("a message with Amqp-Props takes nothing from plain headers", async () => {
@@ -145,13 +154,14 @@ describe.each(["hip", "rabbitmq"])("under the profile %s", (profile) => {
   });
 });
 
-it("status warns while gateways have different lists", async () => {
+it("a gateway inherits the list, and status warns while gateways have different ones", async () => {
   const NATS_URL = (await startNats()).url;
   const kinds = async () => JSON.parse((await runCommand(["status", "--json"], { NATS_URL })).out).troubles;
   await bootGateway({ env: { NATS_URL, AMQP_NATS_HEADERS: "tenant,Type" } });
   await bootGateway({ env: { NATS_URL, AMQP_NATS_HEADERS: "Type, tenant" } });
-  expect(await kinds()).toEqual([]);
   await bootGateway({ env: { NATS_URL } });
+  expect(await kinds()).toEqual([]);
+  await bootGateway({ env: { NATS_URL, AMQP_NATS_HEADERS: "none" } });
   await expect
     .poll(kinds)
     .toMatchObject([{ kind: "nats-headers-differ", text: expect.stringContaining("(none) and Type,tenant") }]);

@@ -6,7 +6,7 @@ import { temporaryFolder } from "./owned.ts";
 /** Compiles one source file; returns the program, in a folder of its own. Throws where it cannot, saying what to do. */
 export function compile(source: string, ...libraries: readonly string[]): string {
   const program = join(temporaryFolder("compiled"), basename(source, ".c"));
-  const args = ["-O2", "-o", program, source, ...libraries.map((library) => `-l${library}`)];
+  const args = ["-std=gnu23", "-O2", "-o", program, source, ...libraries.map((library) => `-l${library}`)];
   for (const compiler of ["cc", "gcc", "clang"]) {
     const { error, status, stderr } = spawnSync(compiler, args, { encoding: "utf8" });
     if (error !== undefined) continue;

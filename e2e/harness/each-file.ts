@@ -2,8 +2,9 @@
 // (`setupFiles`). Helpers say with `afterTest` what they close; what the harness has started ends with the file.
 
 import { createRequire } from "node:module";
+import { join } from "node:path";
 import { takeCoverage } from "node:v8";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, afterEach, beforeEach } from "vitest";
 import { keepErrorListener } from "../../packages/jetstream/src/connection/late-errors.ts";
 import { checkAssertions, closeBooks, leftByClients } from "./books.ts";
@@ -20,8 +21,9 @@ const environment = { ...process.env };
 const cpuAtStart = cpuSeconds();
 
 // The tests' own NATS connections meet closing servers too. This file runs again for each test file of a process.
-const { prototype: transport } = createRequire(import.meta.url)(
-  "@nats-io/transport-node/lib/node_transport.js",
+const require = createRequire(import.meta.url);
+const { prototype: transport } = require(
+  join(require.resolve("@nats-io/transport-node"), "../esm/node_transport.js"),
 ).NodeTransport;
 transport.setupOwnHandlers ??= transport.setupHandlers;
 transport.setupHandlers = function () {

@@ -174,7 +174,7 @@ export class AmqpSocket {
     const header = await this.#nextButHeartbeats(timeout);
     if (header.kind !== "header") throw new Error(`expected a content header, got ${describe(header)}`);
     const pieces: Buffer[] = [];
-    for (let left = header.bodySize; left > 0; ) {
+    for (let left = header.bodySize; left > 0;) {
       const body = await this.#nextButHeartbeats(timeout);
       if (body.kind !== "body") throw new Error(`expected a body frame, got ${describe(body)}`);
       pieces.push(body.payload);

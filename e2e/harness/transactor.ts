@@ -68,7 +68,7 @@ export class Transactor {
     });
     this.#over.catch(() => undefined);
     this.#socket.on("error", () => undefined);
-    this.#socket.on("data", (chunk) => {
+    this.#socket.on("data", (chunk: Buffer) => {
       this.#engine.feed(chunk);
       this.#turn();
     });

@@ -266,7 +266,7 @@ describe("another tenant's queue", () => {
       await withstands(async () => {
         const end = Date.now() + SECONDS * 1_000;
         for (let round = 0; Date.now() < end || answered <= MIN_ANSWERS; round++) {
-          const words = fc.sample(word, { seed: SEED + round, numRuns: 8 });
+          const words = await fc.sample(word, { seed: SEED + round, numRuns: 8 });
           await Promise.all(
             words.flatMap((text, index) => [
               attack((socket) => {

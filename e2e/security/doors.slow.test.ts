@@ -218,7 +218,9 @@ describe.skipIf(missingOpenssl() !== undefined).each(MODES)("$name", ({ setUp, l
     const open = sockets
       .filter((line) => line.includes(`pid=${gateway.pid},`))
       .map((line) => /:(\d+) /.exec(line)?.[1]);
-    expect(open.map(Number).sort()).toEqual(Object.values(ports).filter(Boolean).sort());
+    // The gateway relays the port of its embedded NATS server.
+    const nats = options.env?.NATS_URL === undefined ? [Number(new URL(gateway.natsUrl).port)] : [];
+    expect(open.map(Number).sort()).toEqual([...Object.values(ports).filter(Boolean), ...nats].sort());
   });
 
   describe.each(EVERYWHERE.filter((origin) => origin === "loopback" || !withoutRemoteHost))("from %s", (origin) => {
@@ -338,8 +340,8 @@ describe.skipIf(missingOpenssl() !== undefined).each(MODES)("$name", ({ setUp, l
       }
     });
 
-    it("the embedded NATS port is for this machine, and closed by users", async () => {
-      const isOpen = origin === "loopback" && logins !== "required";
+    it("the embedded NATS port is for this machine, and closed by logins and keys", async () => {
+      const isOpen = origin === "loopback" && logins !== "required" && !hasOwnKey;
       expect(await probe.nats(await reach(Number(new URL(gateway.natsUrl).port)))).toBe(isOpen);
     });
   });

@@ -78,9 +78,16 @@ async function startGuide() {
   const http = new Http(managementUrl(gateway), "admin:secret");
   const channel = await channelOf(await login(gateway.port, ADMIN));
   await channel.assertExchange("orders", "topic");
-  const guide = blocks.filter(({ document }) => /^docs\/users\/nats(-calls)?\.md$/.test(document));
+  const shop = await connect({ servers: server.url, user: "shop", pass: "change-me-shop" });
+  await (await jetstream(shop).jetstreamManager()).streams.add({ name: "EVENTS", subjects: ["events.>"] });
+  await shop.close();
+  const guide = blocks.filter(
+    ({ document, code }) => /^docs\/users\/nats(-calls)?\.md$/.test(document) || code.includes("inlet set orders-in"),
+  );
   for (const [, command = ""] of guide.flatMap(({ code }) => [...code.matchAll(/^amqp-gateway (\w+ set .*)/gm)])) {
-    const withPrefix = command.replace('"dest-queue":"rpc"', '$&,"src-reply-prefix":"_INBOX_calc"');
+    const withPrefix = command
+      .replace('"dest-queue":"rpc"', '$&,"src-reply-prefix":"_INBOX_calc"')
+      .replace('"src-stream"', (key) => `"src-api-prefix":"$JS.API.shop",${key}`);
     expect(await runCommand(withPrefix.replaceAll("'", "").split(" "), env)).toMatchObject({ code: 0 });
   }
   await until(async () => (await http.get("shovels")).every(({ state }: { state: string }) => state === "running"));
@@ -179,6 +186,8 @@ it("an application in another account does every job, and reads nothing else", a
   guide = await startGuide();
   const { nats, allSeen } = await watch(guide.url, "shop");
   for (const job of [JOBS.publisher, JOBS.events, JOBS.caller, JOBS.service]) await job(nats, "from the shop");
+  await jetstream(nats).publish("events.in.new", "through the stream");
+  await expectIn("inbound", "through the stream");
   await JOBS.reader(nats, "for the shop", "gateway");
   guide.channel.publish("orders", "out", Buffer.from("for the program"));
   const program = block("users/nats-access.md", "apiPrefix").replace("127.0.0.1:4222", new URL(guide.url).host);

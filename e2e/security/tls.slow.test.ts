@@ -139,7 +139,7 @@ describe.skipIf(reason !== undefined)("clients over TLS", () => {
       const began = ownTime();
       const socket = connectPlain(port, "127.0.0.1");
       const heard: Buffer[] = [];
-      socket.on("data", (chunk) => heard.push(chunk));
+      socket.on("data", (chunk: Buffer) => heard.push(chunk));
       socket.on("error", () => undefined);
       socket.write(octets);
       await new Promise((resolve) => socket.once("close", resolve));

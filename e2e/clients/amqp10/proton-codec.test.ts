@@ -19,7 +19,7 @@ import {
   typeOf,
   type Value,
 } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { anyValue } from "../../../packages/codec10/test/arbitraries.ts";
 import { type Check, missing } from "../../harness/script.ts";
@@ -74,10 +74,10 @@ function readableByProton([type, content]: Tree): boolean {
 }
 
 describe("qpid-proton", () => {
-  it("reads any value as what it is, and writes it as we read it", ({ skip }) => {
+  it("reads any value as what it is, and writes it as we read it", async ({ skip }) => {
     if (reason !== undefined) skip(reason);
     const readable = anyValue.filter(({ value }) => readableByProton(tree(value)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(readable, { minLength: 1, maxLength: 100 }), (values) => {
         const input = values.map(({ octets }) => octets.toString("hex")).join("\n");
         const output = execFileSync(PYTHON, [script("proton_values.py")], { input, encoding: "utf8" });

@@ -7,7 +7,7 @@ import { bootGateway } from "../../harness/gateways/booted.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../harness/script.ts";
-import { GO, GO_BUILD_TIMEOUT_MS, GO_ENV, missingGo } from "../go/go.ts";
+import { GO_BUILD_TIMEOUT_MS, GO_ENV, missingGo } from "../go/go.ts";
 
 const run = promisify(execFile);
 const SPRING = join(import.meta.dirname, "../../../examples/spring");
@@ -33,7 +33,7 @@ it.skipIf(missingSpring !== undefined).each([
 
 it.skipIf(missingGo() !== undefined)("amqp091-go closes cleanly", { timeout: GO_BUILD_TIMEOUT_MS }, async () => {
   const env = { ...process.env, ...GO_ENV, GOMAXPROCS: "4" };
-  const { stdout } = await run(GO, ["run", ".", (await bootGateway()).url], {
+  const { stdout } = await run("go", ["run", ".", (await bootGateway()).url], {
     cwd: join(import.meta.dirname, "go"),
     env,
   });

@@ -7,7 +7,6 @@ import { temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../harness/script.ts";
 
 const PACKAGES: string = fileURLToPath(new URL(".packages", import.meta.url));
-export const GO: string = join(PACKAGES, "toolchain/bin/go");
 
 /**
  * All builds have the same flags, so that they share Go's cache. These take a third less CPU time than the defaults.
@@ -24,13 +23,13 @@ export const GO_BUILD_TIMEOUT_MS = 600_000;
 
 /** The reason to skip, or undefined after `bash e2e/clients/go/install.sh e2e/clients/go/.packages`. */
 export function missingGo(): string | undefined {
-  return missing("Go", [GO, "version"]);
+  return missing("Go", ["go", "-C", join(PACKAGES, "src"), "version"]);
 }
 
 /** Compiles a one-file program, offline, and resolves to the executable's path. */
 export async function buildGo(source: URL): Promise<string> {
   const program = join(temporaryFolder("amqp-go"), "program");
   const env = { ...process.env, GOPATH: PACKAGES, GO111MODULE: "off", ...GO_ENV };
-  await promisify(execFile)(GO, ["build", "-o", program, fileURLToPath(source)], { env });
+  await promisify(execFile)("go", ["build", "-o", program, fileURLToPath(source)], { env });
   return program;
 }

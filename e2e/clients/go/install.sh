@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
-# Puts Go (conda-forge) and the sources of Azure's Service Bus SDK and go-amqp (Debian unstable) into the given folder. Nothing is
+# Puts the sources of Azure's Service Bus SDK and go-amqp (Debian unstable) into the given folder. Nothing is
 # installed, and the system's package sources stay as they are.
 set -euo pipefail
 mkdir -p "$1"
 cd "$1"
-
-[ -x toolchain/bin/go ] || micromamba create -q -y -p "$PWD/toolchain" -c conda-forge go-nocgo
 
 if [ ! -d src ]; then
   mkdir -p apt/lists/partial apt/cache/archives/partial

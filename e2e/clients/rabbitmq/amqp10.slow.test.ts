@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { ownTarget, target } from "../../harness/gateways/target.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { missing } from "../../harness/script.ts";
-import { GO, GO_BUILD_TIMEOUT_MS, GO_ENV } from "../go/go.ts";
+import { GO_BUILD_TIMEOUT_MS, GO_ENV } from "../go/go.ts";
 
 const FOLDER = join(import.meta.dirname, "amqp10");
 const python = (version: string) => ({ PYTHONPATH: `.packages/python-${version}`, PYTHONDONTWRITEBYTECODE: "1" });
@@ -30,7 +30,7 @@ describe.skipIf(missing("RabbitMQ's clients", ["test", "-d", join(FOLDER, ".pack
     ["python-1", "python3", ["scenario1.py"], python("1.0.1")],
     ["python-2", "python3", ["scenario2.py"], python("2.0.0b2")],
     ["java", "java", ["-XX:TieredStopAtLevel=1", "-cp", ".packages/*", "Scenario.java"], {}],
-    ["go", GO, ["-C", "go", "run", "."], { ...GO_ENV, GOMAXPROCS: "4" }],
+    ["go", "go", ["-C", "go", "run", "."], { ...GO_ENV, GOMAXPROCS: "4" }],
   ])(
     "for %s declares, sends, receives and is refused",
     { timeout: GO_BUILD_TIMEOUT_MS },

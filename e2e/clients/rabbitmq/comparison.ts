@@ -165,9 +165,9 @@ function sorted(value: unknown): string {
 export async function shrink(brokers: readonly Broker[], found: Difference, timeoutMs: number): Promise<Difference> {
   const end = performance.now() + timeoutMs;
   let smallest = found;
-  for (let size = found.steps.length; size > 1; ) {
+  for (let size = found.steps.length; size > 1;) {
     size = Math.ceil(Math.min(size, smallest.steps.length) / 2);
-    for (let at = 0; at < smallest.steps.length && performance.now() < end; ) {
+    for (let at = 0; at < smallest.steps.length && performance.now() < end;) {
       const smaller = await compare(brokers, smallest.steps.toSpliced(at, size), found.subject);
       if (smaller === undefined) at += size;
       else smallest = smaller;

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import type { Podman } from "../../harness/containers/podman.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { missing } from "../../harness/script.ts";
-import { GO, GO_ENV } from "../go/go.ts";
+import { GO_ENV } from "../go/go.ts";
 
 const PACKAGES = join(import.meta.dirname, ".packages");
 const PAGE = join(import.meta.dirname, "../../../docs/users/testcontainers.md");
@@ -53,7 +53,7 @@ export const RECIPES: Readonly<Record<string, (podman: Podman) => Promise<string
     const cwd = folderWith("recipe.go");
     for (const name of ["go.mod", "go.sum"]) copyFileSync(join(import.meta.dirname, name), join(cwd, name));
     const env = { ...process.env, ...GO_ENV };
-    await promisify(execFile)(GO, ["build", "-o", "recipe"], { cwd, env });
+    await promisify(execFile)("go", ["build", "-o", "recipe"], { cwd, env });
     return await podman.command(["./recipe"], { cwd });
   },
 };

@@ -9,6 +9,7 @@ import { temporaryFolder } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 
 const ENV = { AMQP_SERVICEBUS_DEVELOPMENT_IDENTITY: "1", AMQP_TLS_PORT: "0", AMQP_SERVICEBUS_ADMIN_PORT: "none" };
+const ADMIN = { AMQP_USER: "admin:secret" };
 const PROGRAM = `
 import { DefaultAzureCredential } from "@azure/identity";
 import { ServiceBusAdministrationClient, ServiceBusClient } from "@azure/service-bus";
@@ -23,7 +24,7 @@ await client.close();
 let gateway: BootedGateway;
 
 beforeAll(async () => {
-  gateway = await bootGateway({ env: { ...ENV, AMQP_USER: "admin:secret" }, dataDir: temporaryFolder("identity") });
+  gateway = await bootGateway({ env: { ...ENV, ...ADMIN }, dataDir: temporaryFolder("identity") });
 });
 
 function announced({ lines }: BootedGateway): { readonly namespace: string; readonly env: Record<string, string> } {
@@ -53,6 +54,14 @@ it("administers, sends and receives", async () => {
   expect(stdout).toBe("hello\n");
 });
 
+it("tells Go and Python a namespace without a port", () => {
+  const line = gateway.lines.find(({ msg }) => msg.startsWith("DefaultAzureCredential"))?.msg;
+  const [endpoint, ca] = [`localhost:${gateway.tlsPort}`, join(gateway.dataDir, "tls", "ca.pem")];
+  expect(line).toContain(`in Go localhost, with CustomEndpoint "${endpoint}"`);
+  expect(line).toContain(`in Python localhost, with custom_endpoint_address "sb://${endpoint}"`);
+  expect(line).toContain(`connection_verify "${ca}"`);
+});
+
 it("issues tokens only for the secret and for Service Bus, and accepts them after a restart", async () => {
   const { IDENTITY_HEADER: secret = "" } = announced(gateway).env;
   const ask = (port: number, header?: string, resource = "https://servicebus.azure.net/"): Promise<Response> =>
@@ -66,10 +75,10 @@ it("issues tokens only for the secret and for Service Bus, and accepts them afte
     (await fetch(`http://127.0.0.1:${port}/$Resources/Queues`, { headers: { Authorization: `Bearer ${token}` } }))
       .status;
   await gateway.stop();
-  const restarted = await bootGateway({ env: ENV, dataDir: gateway.dataDir });
+  const restarted = await bootGateway({ env: { ...ENV, ...ADMIN }, dataDir: gateway.dataDir });
   expect([announced(restarted).env.IDENTITY_HEADER, await list(restarted)]).toEqual([secret, 200]);
   await restarted.stop();
-  const without = await bootGateway({ env: { AMQP_SERVICEBUS: "1" }, dataDir: gateway.dataDir });
+  const without = await bootGateway({ env: { AMQP_SERVICEBUS: "1", ...ADMIN }, dataDir: gateway.dataDir });
   expect([(await ask(without.port, secret)).status, await list(without)]).toEqual([401, 401]);
 });
 

@@ -1,4 +1,4 @@
-// The versions of @azure/service-bus that npm installs: the latest, and on Node 20 the one before.
+// The versions of @azure/service-bus that applications use: the latest, and the one before.
 import { ServiceBusClient } from "@azure/service-bus";
 import { ServiceBusClient as Before } from "service-bus-7.9";
 import { beforeAll, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 // The law of conservation for inlets: each target gets every confirmed message, in order, under drawn policies,
 // deletions and full queues. A message is repeated only after its shovel was interrupted, and then keeps its id.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { drainMessages } from "../../harness/amqplib/drain.ts";
 import { isFullRun } from "../../harness/full-run.ts";
@@ -60,7 +60,7 @@ it.for(SEEDS)("an inlet loses no confirmed message (seed %i)", async (seed) => {
     binding: `bindings/%2F/e/${name}/q/${name}/~`,
     shovel: `parameters/shovel/%2F/${name}`,
   };
-  const steps = fc.sample(disturbance, { seed, numRuns: 10 });
+  const steps = await fc.sample(disturbance, { seed, numRuns: 10 });
   for (const step of steps) {
     if (step === "consume") await consume();
     else if (typeof step === "string") await second.http.ask("DELETE", paths[step]);

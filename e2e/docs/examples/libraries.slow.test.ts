@@ -70,7 +70,7 @@ it("the README's proxy adds its header to a large message of amqplib", async () 
   const [, code = ""] = /## Rewrite a connection.*?```ts\n(.*?)```/s.exec(readme("codec")) ?? [];
   const listen = '.listen(0, "127.0.0.1", function () { console.log(this.address().port); })';
   writeFileSync(join(folder, "proxy.mts"), code.replace("5672", `${target().port}`).replace(/\.listen\(.*\)/, listen));
-  const proxy = spawn(process.execPath, ["--experimental-strip-types", "--no-warnings", "proxy.mts"], { cwd: folder });
+  const proxy = spawn(process.execPath, ["proxy.mts"], { cwd: folder });
   own(proxy);
   onTestFinished(async () => void (await endProcess(proxy, "SIGKILL")));
   const connection = await connect(`amqp://127.0.0.1:${Number(await once(proxy.stdout, "data"))}`);

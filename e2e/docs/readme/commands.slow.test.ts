@@ -19,6 +19,7 @@ const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||
   document === "docs/operators/backup.md" ||
   document === "docs/users/nats.md" ||
+  document === "docs/users/mqtt.md" ||
   document === "docs/reference/nats-routes.md" ||
   // scripts/test/packages.slow.test.ts installs each package by this recipe.
   code.startsWith("npm install ./vendor/") ||
@@ -87,7 +88,7 @@ describe("the commands of the documents", () => {
     writeFileSync(join(folder, "keys.json"), JSON.stringify({ sender: entry }));
     const { status, stderr } = run(script, {
       ...(document === "docs/users/servicebus.md" && { AMQP_SERVICEBUS: "1", ...identities }),
-      ...(own && { NATS_URL: own.natsUrl }),
+      ...(own && { NATS_URL: own.natsUrl, AMQP_ALLOW_OPEN_NATS: "1" }),
     });
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   });

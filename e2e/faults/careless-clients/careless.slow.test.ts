@@ -2,7 +2,7 @@
 // entity in each protocol. CI runs a sample, which AMQP_PROPERTY_SEED chooses.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfirmChannel } from "amqplib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import rhea from "rhea";
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
@@ -165,7 +165,7 @@ interface Scene {
 /** The most that the gateway retains until that has stopped growing. */
 async function peakBytes(gateway: Gateway): Promise<number> {
   let peak = 0;
-  for (let level = 0; level < 2; ) {
+  for (let level = 0; level < 2;) {
     await sleep(500);
     const bytes = await retainedBytes(gateway);
     level = bytes > peak + MIB ? 0 : level + 1;
@@ -224,7 +224,7 @@ async function expectOthersServed(gateway: Gateway): Promise<void> {
 
 const isAlwaysRun = ({ name }: Kind): boolean => name === "Service Bus, queue";
 const others = KINDS.filter((kind) => !isAlwaysRun(kind));
-const [shuffled = []] = fc.sample(fc.shuffledSubarray(others, { minLength: others.length }), 1);
+const [shuffled = []] = await fc.sample(fc.shuffledSubarray(others, { minLength: others.length }), { numRuns: 1 });
 
 for (const kind of [...KINDS.filter(isAlwaysRun), ...sample(shuffled, SAMPLED_KINDS)])
   it(`a careless client costs little and stalls nobody: ${kind.name}`, async () => {

@@ -272,7 +272,7 @@ export class Load {
       return result;
     };
     const put = async (text: string): Promise<void> => {
-      for (let again = true; again; ) {
+      for (let again = true; again;) {
         again = await new Promise<boolean>((resolve) =>
           channel.publish(exchange, key, Buffer.from(text), {}, (error: unknown) => resolve(error !== null)),
         );
@@ -287,7 +287,7 @@ export class Load {
     await step("unbindQueue", channel.unbindQueue(queue, exchange, key));
     await put("after");
     let within = 0;
-    for (let got = await step("get", channel.get(queue, { noAck: true })); got !== false; ) {
+    for (let got = await step("get", channel.get(queue, { noAck: true })); got !== false;) {
       if (got.content.toString() === "within") within++;
       else this.seen.faults.push(`round ${round}: got ${got.content}`);
       got = await step("get", channel.get(queue, { noAck: true }));

@@ -49,7 +49,8 @@ it("the definitions are imported again, also by a replaced worker, but only into
 it("logins that stored users have made necessary stay required, also in a replaced worker", async () => {
   const nats = await startNats();
   const env = { NATS_URL: nats.url, AMQP_LOGIN_DELAY: "0" };
-  await (await bootGateway({ env, args: ["--user=ada:pw"] })).stop();
+  const users = [{ name: "ada", password: "pw", tags: [] }];
+  await (await bootGateway({ env, args: ["--auth=users", `--definitions=${definitionsFile({ users })}`] })).stop();
   const gateway = await startGateway({ env, args: ["--workers=2", "--management-port=0"] });
   onTestFinished(async () => void (await gateway.stop()));
   await emptyStore(nats);

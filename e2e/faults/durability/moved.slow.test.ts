@@ -1,6 +1,6 @@
 // Power cuts right after a synced message was copied and its original deleted, by the gateway or by nats-server itself.
 import { execFileSync } from "node:child_process";
-import { readdirSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
@@ -24,7 +24,10 @@ async function start({ skip }: TestContext) {
   const disk = await mountDisk(["noauto_da_alloc"]);
   const env = { AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "jobs" }]) };
   const gateway = await startGateway({ dataDir: disk.path, env });
-  const nats = await connectNats({ servers: gateway.natsUrl, reconnect: false });
+  // The tests suspend the gateway, and with it the relay on its NATS port, so they use nats-server's own port.
+  const ports = readdirSync(disk.path).find((name) => name.endsWith(".ports")) ?? "";
+  const servers = JSON.parse(readFileSync(join(disk.path, ports), "utf8")).nats;
+  const nats = await connectNats({ servers, reconnect: false });
   const blocksOf = (stream: string): string[] => {
     const folder = join(disk.path, "jetstream", "$G", "streams", stream, "msgs");
     return readdirSync(folder).flatMap((name) =>
@@ -82,7 +85,8 @@ it("keeps schedules whose block nats-server deleted before their copies were syn
   await sender.sendMessages({ body: "connected" });
   // More than two blocks in each stream, so that one holds nothing but schedules.
   const padding = "x".repeat(200_000);
-  const dueAt = Date.now() + 2 * DELAY_MS;
+  // All schedules must be stored before the first is due, also on a busy machine, or copies share their blocks.
+  const dueAt = Date.now() + 5 * DELAY_MS;
   for (const text of TEXTS) {
     const headers = { "x-delay": dueAt - Date.now() };
     channel.publish("later", "", Buffer.from(text.padEnd(padding.length)), { persistent: true, headers });

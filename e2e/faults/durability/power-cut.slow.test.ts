@@ -226,7 +226,7 @@ async function connect({ url, port }: Gateway, queue: string): Promise<Clients> 
       await channel.consume(queue, take);
       await channel.consume(stream, take, { arguments: { "x-stream-offset": "first" } });
       const receiver = serviceBus.createReceiver(SERVICE_BUS_QUEUE);
-      for (const end = performance.now() + PATIENCE; missing.size > 0 && performance.now() < end; ) {
+      for (const end = performance.now() + PATIENCE; missing.size > 0 && performance.now() < end;) {
         const messages = await receiver.receiveMessages(BATCH_MESSAGES, { maxWaitTimeInMs: 200 });
         await Promise.all(messages.map((message) => receiver.completeMessage(message)));
         for (const { body } of messages) missing.delete(body);
@@ -241,3 +241,24 @@ async function connect({ url, port }: Gateway, queue: string): Promise<Clients> 
     },
   };
 }
+
+it("keeps a classic queue's binding that was confirmed just before the cut", async ({ skip }) => {
+  const reason = await whyNoDisk();
+  skip(reason !== undefined, reason);
+  const disk = await mountDisk(["noauto_da_alloc"]);
+  const start = async () => {
+    const gateway = await startGateway({ dataDir: disk.path, env: { AMQP_PROFILE: "rabbitmq" } });
+    const connection = (await amqplib.connect(gateway.url)).on("error", () => undefined);
+    return { gateway, channel: await connection.createConfirmChannel() };
+  };
+  const before = await start();
+  await before.channel.assertQueue("bound");
+  await disk.sync();
+  await before.channel.bindQueue("bound", "amq.direct", "key");
+  await before.gateway.crash();
+  await disk.cutPower();
+  const { channel } = await start();
+  channel.publish("amq.direct", "key", Buffer.of());
+  await channel.waitForConfirms();
+  expect(await channel.checkQueue("bound")).toMatchObject({ messageCount: 1 });
+});

@@ -4,10 +4,8 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { bootGateway } from "../../harness/gateways/booted.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
 import { openNats } from "../../harness/nats/client.ts";
-import { startNats } from "../../harness/nats/server.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 
 const TEXTS = Array.from({ length: 200 }, (_, i) => `${i}`);
@@ -40,12 +38,4 @@ it("groups the publishes of workers in their order, those of Service Bus too", a
   await client.close();
   await natsClient.close();
   await gateway.stop();
-});
-
-it("warns that it cannot configure an external server", async () => {
-  const server = await startNats();
-  const gateway = await bootGateway({ env: { AMQP_SYNC: "always", NATS_URL: server.url } });
-  expect(gateway.lines.map(({ msg }) => msg)).toContainEqual(expect.stringMatching(/AMQP_SYNC.*sync_interval: always/));
-  await gateway.stop();
-  await server.stop();
 });

@@ -104,7 +104,8 @@ it("routes due messages while those for a full queue fill their stream", async (
   const dueAt = Date.now() + 3_000;
   expect(await delay(channel, "other", 10, 5_000)).toBe(true);
   let stored = 0;
-  while (stored < 100 && (await delay(channel, "full", 40_000, dueAt - Date.now()))) stored++;
+  // Without a delay, a message would reach "both" at once, although the full queue rejects it.
+  while (stored < 100 && (await delay(channel, "full", 40_000, Math.max(1, dueAt - Date.now())))) stored++;
   expect(stored).toBeLessThan(100);
   let copies = 0;
   await channel.consume("both", () => copies++, { noAck: true });

@@ -2,8 +2,9 @@
 
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { rmSync, statfsSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   ServiceBusAdministrationClient,
   type ServiceBusReceivedMessage,
@@ -12,7 +13,6 @@ import {
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, type TestContext } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { mountDisk, whyNoDisk } from "../../harness/faults/power-cut.ts";
 import { freePort } from "../../harness/free-ports.ts";
 import { sample } from "../../harness/full-run.ts";
 import type { BootedGateway } from "../../harness/gateways/booted.ts";
@@ -22,20 +22,10 @@ import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 import { runScenario } from "./scenario.ts";
-import { account, burst, channelOn, consume, GUEST, gateway, logOf, MIB, server } from "./site.ts";
+import { account, burst, channelOn, consume, GUEST, gateway, logOf, MIB, server, smallDisk } from "./site.ts";
 
 const BODY_BYTES = 100_000;
 const MESSAGE = { body: Buffer.alloc(BODY_BYTES) };
-
-/** A data directory on a disk with 48 MiB free. */
-async function smallDisk({ skip }: TestContext): Promise<string> {
-  const reason = await whyNoDisk();
-  if (reason !== undefined) skip(reason);
-  const { path } = await mountDisk();
-  const { bavail, bsize } = statfsSync(path);
-  expect(spawnSync("fallocate", ["-l", `${bavail * bsize - 48 * MIB}`, join(path, "../other")]).status).toBe(0);
-  return path;
-}
 
 /** Sends until Azure's quota error; resolves to the number of accepted messages. */
 async function fill(sender: ServiceBusSender): Promise<number> {
@@ -295,20 +285,29 @@ it.for(sample(Object.entries(FULL_STORES), 1))(
   async ([store, boot], context) => {
     const booted = await boot(context);
     const administration = new ServiceBusAdministrationClient(connectionString(booted.port));
-    const queue = await administration.createQueue("unread", { deadLetteringOnMessageExpiration: true });
-    const dropping = await administration.createQueue("dropping");
+    await administration.createQueue("unread", {
+      deadLetteringOnMessageExpiration: true,
+      defaultMessageTimeToLive: "PT15S",
+    });
+    await administration.createQueue("dropping", { lockDuration: "PT5M", defaultMessageTimeToLive: "PT5S" });
     const client = connect(connectionString(booted.port));
     const sender = client.createSender("unread");
     // A disk also holds the bucket, and deleted messages in blocks that are still half full.
     const dropped = store === "disk" ? 30 : 5;
-    for (let sent = 0; sent < dropped; sent++) await client.createSender("dropping").sendMessages(MESSAGE);
+    // Their locks keep these messages beyond their time to live.
+    const holder = client.createReceiver("dropping");
+    const locked: ServiceBusReceivedMessage[] = [];
+    while (locked.length < dropped) {
+      await client.createSender("dropping").sendMessages(MESSAGE);
+      locked.push(...(await holder.receiveMessages(1)));
+    }
     const stored = await fill(sender);
-    await administration.updateQueue(Object.assign(queue, { defaultMessageTimeToLive: "PT1S" }));
+    await sleep(15_000);
     await expect
       .poll(() => administration.getQueueRuntimeProperties("unread"))
       .toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: stored });
     expect(logOf(booted)).not.toContain("expired messages were not removed");
-    await administration.updateQueue(Object.assign(dropping, { defaultMessageTimeToLive: "PT1S" }));
+    for (const message of locked) await holder.abandonMessage(message);
     // nats-server frees the disk when it next compacts its blocks, which it does every two minutes.
     await expect.poll(() => fill(sender), { timeout: 120_000 + PATIENCE }).toBeGreaterThan(0);
     await client.close();

@@ -55,6 +55,18 @@ it("runs the scenario with messages near max_payload", async () => {
   expect(log()).not.toMatch(/maximum payload|violation/i);
 });
 
+it("names the leaf link at the start if that link does not pass the answers", async () => {
+  const port = await freePort();
+  await server(`jetstream { domain: hub }\nleafnodes { listen: "127.0.0.1:${port}" }`);
+  const remote = `{ url: "nats://127.0.0.1:${port}", deny_imports: "_AMQP.>", deny_exports: "_AMQP.>" }`;
+  const leaf = await server(`jetstream { domain: leaf }\nleafnodes { remotes: [${remote}] }`);
+  const client = await leaf.connect();
+  await until(() => client.request("$JS.hub.API.INFO").then(Boolean, () => false));
+  await client.close();
+  const env = { NATS_URL: leaf.url, NATS_JS_DOMAIN: "hub", AMQP_NATS_TIMEOUT: "1" };
+  await expect(gateway(env)).rejects.toThrow("any leaf link allow $JS.API.> and _AMQP.>");
+});
+
 it.each([1, 3])("keeps the link to a hub of %i while large messages wait", async (servers) => {
   const { env, hubUrl, log } = await openLeaf(servers);
   const booted = await gateway(env);

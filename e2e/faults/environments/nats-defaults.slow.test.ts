@@ -1,11 +1,13 @@
 // The gateway's own work needs none of the limits that only the embedded server raises: this nats-server has no
 // configuration.
+
 import type { ConfirmChannel } from "amqplib";
 import { expect, it } from "vitest";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { openNats } from "../../harness/nats/client.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
-import { burst, channelOn, consume, gateway, MIB, server } from "./site.ts";
+import { channelOn, consume, gateway, MIB, server } from "./site.ts";
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, index) => `q${index}`);
 
@@ -64,10 +66,12 @@ it.for([
   ["messages near max_payload", 3, MIB - 2_048, {}],
   ["messages without room for x-death", 3, MIB - 1_200, { to_queue: "work" }],
 ] as const)("%s are shovelled, dead-lettered and replayed", async ([, count, bytes, target]) => {
-  const { channel, move, shovel, expectCount } = await start();
+  const { booted, channel, move, shovel, expectCount } = await start();
   await channel.assertQueue("dead");
   await channel.assertQueue("work", { deadLetterExchange: "", deadLetterRoutingKey: "dead" });
-  expect(await burst(channel, "source", count, bytes)).toBe(count);
+  // Only a NATS application can use the room that AMQP clients must leave for x-death.
+  const { stream, close } = await openNats(booted.natsUrl);
+  await Promise.all(names(count).map(() => stream.publish("amqp._.source", Buffer.alloc(bytes)))).finally(close);
   await shovel({ "dest-queue": "work", "src-prefetch-count": 5_000 });
   await consume(channel, "work", count, (message) => channel.reject(message, false));
   await expectCount("dead", count);

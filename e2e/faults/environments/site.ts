@@ -1,7 +1,12 @@
 // Servers, gateways and clients for one test of an environment.
+
+import { spawnSync } from "node:child_process";
+import { statfsSync } from "node:fs";
+import { join } from "node:path";
 import type { ConfirmChannel, ConsumeMessage } from "amqplib";
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished, type TestContext } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
+import { mountDisk, whyNoDisk } from "../../harness/faults/power-cut.ts";
 import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/gateways/booted.ts";
 import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { until } from "../../harness/patience.ts";
@@ -14,6 +19,16 @@ export async function server(conf: string): Promise<NatsServer> {
   const started = await startNats({ conf });
   onTestFinished(() => started.stop());
   return started;
+}
+
+/** A data directory on a disk with 48 MiB free. */
+export async function smallDisk({ skip }: TestContext): Promise<string> {
+  const reason = await whyNoDisk();
+  if (reason !== undefined) skip(reason);
+  const { path } = await mountDisk();
+  const { bavail, bsize } = statfsSync(path);
+  expect(spawnSync("fallocate", ["-l", `${bavail * bsize - 48 * MIB}`, join(path, "../other")]).status).toBe(0);
+  return path;
 }
 
 /** A configuration whose anonymous clients are in an account with these JetStream limits. */

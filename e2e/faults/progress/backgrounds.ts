@@ -1,6 +1,6 @@
 // Traffic that never ends. Each background runs on several queues, so it goes on when an operation purges or deletes
 // one of them.
-import type { Channel, ConsumeMessage } from "amqplib";
+import type { Channel, ConsumeMessage, Options } from "amqplib";
 import { expect } from "vitest";
 import { declareDelayed, transactor } from "../../harness/delays.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
@@ -123,6 +123,55 @@ function flood({ isExpiring }: { readonly isExpiring: boolean }): Background {
   };
 }
 
+/** Nearly all messages of this flood become dead letters, which expire in their turn. */
+function sheddingFlood(declared: Options.AssertQueue, published: Options.Publish = {}): Background {
+  return {
+    ...(declared.maxLength !== undefined && { needsProfile: true }),
+    // The messages of one lifetime, which are published before the first of them expires.
+    backlog: 10_000,
+    outstanding: FLOOD_OUTSTANDING,
+    async prepare(site, queue, completed) {
+      const channel = await site.channel();
+      await channel.assertQueue("dead", EXPIRING);
+      await channel.assertQueue(queue, { deadLetterExchange: "", deadLetterRoutingKey: "dead", ...declared });
+      const publish = (): void =>
+        unlessClosed(() =>
+          channel.sendToQueue(queue, JOB, { persistent: true, ...published }, (error) => {
+            completed();
+            if (!error) publish();
+          }),
+        );
+      return async () => {
+        for (let outstanding = 0; outstanding < FLOOD_OUTSTANDING; outstanding++) publish();
+      };
+    },
+  };
+}
+
+/** Jobs are scheduled through a delay queue, for a queue that is full although its worker never stops. */
+const fullTarget: Background = {
+  needsProfile: true,
+  backlog: 2_000,
+  async prepare(site, queue, completed) {
+    const channel = await site.channel();
+    const target = `${queue}-target`;
+    await channel.assertQueue(target, { maxLength: 100, overflow: "reject-publish" });
+    await channel.bindQueue(target, "amq.direct", `${queue}-wait`);
+    await channel.assertQueue(queue, {
+      ...EXPIRING,
+      deadLetterExchange: "amq.direct",
+      deadLetterRoutingKey: `${queue}-wait`,
+    });
+    await fill(channel, queue, this.backlog, JOB);
+    return () =>
+      work(site, target, 10, (job, worker) => {
+        worker.ack(job);
+        for (const _ of [1, 2]) channel.sendToQueue(queue, JOB);
+        completed();
+      });
+  },
+};
+
 const dueMessages: Background = {
   needsProfile: true,
   backlog: 2_000,
@@ -193,6 +242,10 @@ export const BACKGROUNDS = {
   "workers that keep up": workersThatKeepUp,
   "a flood": flood({ isExpiring: false }),
   "a flood of expiring messages": flood({ isExpiring: true }),
+  "a flood over a length limit": sheddingFlood({ maxLength: 1_000 }),
+  "a flood beyond its queue's time to live": sheddingFlood({ messageTtl: 1_000 }),
+  "a flood beyond its own time to live": sheddingFlood({}, { expiration: 1_000 }),
+  "a full target with a steady worker": fullTarget,
   "due messages": dueMessages,
   "a shovel": shovel,
   transactions,

@@ -144,6 +144,19 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   count: { ...ON_BUSY, prepare: onChannel((channel, busy) => channel.checkQueue(busy)) },
   "count over AMQP 1.0": { ...ON_BUSY, prepare: onManagement((busy) => ["GET", `/queues/${busy}`]) },
   get: { ...ON_BUSY, prepare: onChannel((channel, busy) => channel.get(busy, { noAck: true })) },
+  // The background's own workers may keep its queue empty, so this publishes until its consumer has had a turn.
+  delivery: {
+    ...ON_BUSY,
+    rounds: 4,
+    prepare: onChannel(async (channel, busy) => {
+      await channel.prefetch(1);
+      const { promise: delivered, resolve } = Promise.withResolvers<true>();
+      const { consumerTag } = await channel.consume(busy, () => resolve(true));
+      while (!(await Promise.race([delivered, fill(channel, busy, 1, BODY)])));
+      await channel.cancel(consumerTag);
+      channel.nackAll(true);
+    }),
+  },
   "drain over AMQP 1.0": {
     ...ON_BUSY,
     async prepare(site, busy) {

@@ -53,6 +53,16 @@ const REPORTED: readonly Row[] = [
     settings: { profile: "hip", distanceMs: 5, gateways: 2 },
     operations: ["count"],
   },
+  {
+    background: "a flood beyond its queue's time to live",
+    settings: { profile: "rabbitmq", distanceMs: 0, gateways: 1 },
+    operations: ["delivery", "confirm"],
+  },
+  {
+    background: "a full target with a steady worker",
+    settings: { profile: "rabbitmq", distanceMs: 5, gateways: 1 },
+    operations: ["confirm", "unbind", "purge", "delivery"],
+  },
 ];
 
 /** Draws settings for each operation beside that background. Operations with the same settings share their gateways. */

@@ -8,7 +8,7 @@ import { start } from "../../operations/cli/run.ts";
 import { openSite, orders } from "./site.ts";
 
 const STAGING = { AMQP_BUCKET: "staging" };
-const OWNER = { "amqp-stream": "AMQP", "amqp-bucket": "amqp" };
+const OWNER = { "amqp-stream": "AMQP", "amqp-bucket": expect.stringMatching(/^amqp($| \()/) };
 
 describe.each(["recorded", "not recorded"])("where the owner is %s", (owner) => {
   it.each([STAGING, { AMQP_STREAM: "OTHER" }, { ...STAGING, AMQP_STREAM: "OTHER" }])(

@@ -16,7 +16,6 @@ export function stopQueueClock(): () => void {
 export const STOPPED_CLOCK_PROGRAM = [
   process.execPath,
   "--conditions=@amqp/source",
-  "--experimental-strip-types",
   `--import=data:text/javascript,(await import("${import.meta.url}")).stopQueueClock()`,
   fileURLToPath(new URL("../../../apps/gateway/src/main.ts", import.meta.url)),
 ] as const;

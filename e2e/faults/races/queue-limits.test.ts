@@ -1,5 +1,5 @@
 // A queue whose record is stored, but whose declaration is not answered yet, takes one place of a limit.
-import { openBroker } from "@amqp/broker";
+import { openManagedBroker } from "@amqp/broker/managed";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { openChannel } from "../../harness/faults/stage.ts";
@@ -23,7 +23,7 @@ it.for([
   };
   const { close, ...connections } = await dial();
   const slowSyncs: Promise<void>[] = [];
-  const broker = await openBroker({
+  const broker = await openManagedBroker({
     ...{ ...connections, connect: dial, log, tenantStreams },
     profile: "rabbitmq",
     auth: { kind: "none", vhosts: ["shop"] },

@@ -19,8 +19,8 @@ it("dead-letters, forwards or drops each once, and leaves locked and deferred me
     retry: { ...DEAD, ForwardDeadLetteredMessagesTo: "work" },
     dropped: {},
     sessions: { ...DEAD, RequiresSession: "true" },
-    held: DEAD,
-    "held-session": { ...DEAD, RequiresSession: "true" },
+    held: { ...DEAD, DefaultMessageTimeToLive: "PT5S" },
+    "held-session": { ...DEAD, DefaultMessageTimeToLive: "PT5S", RequiresSession: "true" },
   };
   for (const [name, properties] of Object.entries(queues)) await administration.create("queue", name, properties);
   const client = connect(other.connection);
@@ -49,9 +49,6 @@ it("dead-letters, forwards or drops each once, and leaves locked and deferred me
       [0, 1],
     ]);
 
-  // These messages were read when they had no time to live.
-  for (const name of ["held", "held-session"] as const)
-    await administration.update(name, { ...queues[name], DefaultMessageTimeToLive: "PT1S" });
   await expect
     .poll(() => counts("held", "held-session"))
     .toEqual([
@@ -70,14 +67,13 @@ it("dead-letters, forwards or drops each once, and leaves locked and deferred me
 it("makes room in a topic whose subscription nobody reads, before a sender is refused", async () => {
   const { administration, connection } = await openBusGateway((await startNats()).url);
   await administration.create("topic", "full", { MaxSizeInMegabytes: "1" });
-  await administration.create("subscription", "full/Subscriptions/unread", {});
+  await administration.create("subscription", "full/Subscriptions/unread", { DefaultMessageTimeToLive: "PT5S" });
   const client = connect(connection);
   const send = (): Promise<void> => client.createSender("full").sendMessages({ body: Buffer.alloc(600_000) });
   await send();
   const sentAt = Date.now();
   await expect(send()).rejects.toMatchObject({ code: "QuotaExceeded" });
-  await administration.update("full/Subscriptions/unread", { DefaultMessageTimeToLive: "PT0.1S" });
-  await until(() => Date.now() > sentAt + 1_200);
+  await until(() => Date.now() > sentAt + 6_200);
   // A busy machine may take longer for the removal than a sender waits.
   await expect.poll(() => send().then(() => "sent", String)).toBe("sent");
   await client.close();

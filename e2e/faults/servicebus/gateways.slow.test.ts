@@ -75,7 +75,7 @@ describe("two gateways", () => {
     await expect.poll(() => late).toEqual(["before"]);
 
     // Its pull may end just then: sent to it is only what comes to others after the time of a lock.
-    for (let wasSent = false; !wasSent; ) {
+    for (let wasSent = false; !wasSent;) {
       process.kill(sleeps.pid, "SIGSTOP");
       const since = Date.now();
       await sender.sendMessages([1, 2, 3].map((body) => ({ body })));

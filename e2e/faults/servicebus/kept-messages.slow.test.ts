@@ -1,4 +1,5 @@
-// Expired messages whose dead letters do not fit into the storage starve no live message, and leave when there is room.
+// In storage that was filled without prepayment, expired messages whose dead letters do not fit starve no live
+// message, and leave when there is room.
 import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
@@ -14,7 +15,7 @@ import { Transactor } from "../../harness/transactor.ts";
 const Properties = { DeadLetteringOnMessageExpiration: true, LockDuration: "PT5S" };
 const KEPT_MESSAGES = isFullRun ? 100_000 : 3_000;
 const BATCH_MESSAGES = 1_000;
-const MAX_BYTES = KEPT_MESSAGES * 400;
+const MAX_BYTES = KEPT_MESSAGES * 1_600;
 const BALLAST_BYTES = 500_000;
 /** The messages expire after this time, when the storage is full. */
 const SENDING_MS = isFullRun ? 40_000 : 5_000;
@@ -62,7 +63,7 @@ it.for(isFullRun ? [1, 3] : [1])(
     }
     await sender.sendMessages({ body: Buffer.from("live") });
     const { state } = await ask<{ state: { bytes: number } }>("STREAM.INFO.AMQP_SB");
-    for (let left = MAX_BYTES * 0.96 - state.bytes; left > 0; left -= BALLAST_BYTES)
+    for (let left = MAX_BYTES * 0.98 - state.bytes; left > 0; left -= BALLAST_BYTES)
       await nats.request("amqp-sb.$ballast", Buffer.alloc(Math.ceil(Math.min(left, BALLAST_BYTES))), {
         timeout: 30_000,
       });
@@ -103,7 +104,7 @@ it("expired messages leave a held session, although its receiver asks for none",
   const expiring = Array.from({ length: 200 }, () => ({ body: "", sessionId: "a", timeToLive: 4_000 }));
   await client.createSender("jobs").sendMessages([...expiring, { body: "live", sessionId: "a" }]);
   const session = await client.acceptSession("jobs", "a");
-  const makeRoom = await fillReserve(gateway, 0.6);
+  const makeRoom = await fillReserve(gateway, 0.8);
   await sleep(3_000);
   const live = await receiveOne(session);
   expect(live.body).toBe("live");

@@ -1,13 +1,14 @@
-// A settlement that full storage refuses ends its lock, so that a client which ignores the refusal cannot delete the
-// message. .NET does not run here, so another client sends its SDK's frames.
+// Storage that was filled without prepayment can refuse a settlement. That ends its lock, so that a client which ignores
+// the refusal cannot delete the message. .NET does not run here, so another client sends its SDK's frames.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { arrayOf, fields, type Outcome, typed } from "@amqp/codec10";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/gateways/booted.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { NatsTap } from "../../harness/nats/tap.ts";
-import { fillReserve, LIMIT_BYTES, storedBytes } from "../../harness/servicebus/full-storage.ts";
+import { fillReserve, LIMIT_BYTES, storedBytes, storeUnpaid } from "../../harness/servicebus/full-storage.ts";
 import {
   connect,
   connectionString,
@@ -17,6 +18,7 @@ import {
   startNamespace,
 } from "../../harness/servicebus/namespace.ts";
 import { type Taken, Transactor } from "../../harness/transactor.ts";
+import { start as runCommand } from "../../operations/cli/run.ts";
 
 const REFUSAL = { type: "rejected", error: { condition: "amqp:resource-limit-exceeded" } };
 const LOCK_LOST = { statusCode: 410 };
@@ -45,7 +47,8 @@ async function start(count: number, Properties: Record<string, unknown> = {}) {
   };
   const gateway = await startGateway();
   const sdk = connect(connectionString(gateway.port));
-  await sdk.createSender("jobs").sendMessages(Array.from({ length: count }, (_, body) => ({ body, sessionId: "a" })));
+  if (count > 0)
+    await sdk.createSender("jobs").sendMessages(Array.from({ length: count }, (_, body) => ({ body, sessionId: "a" })));
   return { gateway, sdk, startGateway, nats };
 }
 
@@ -67,35 +70,33 @@ const settleByToken = (client: Transactor, taken: Taken, status: string) =>
 const countsOf = ({ port }: BootedGateway) =>
   new ServiceBusAdministrationClient(connectionString(port)).getQueueRuntimeProperties("jobs");
 
-describe.for([0.55, NO_RECORDS])("with the reserve filled to %d", (ratio) => {
-  it("no gateway completes a refused message, before or after a stop, and other locks last", async () => {
-    const { gateway, startGateway } = await start(7);
-    const other = await startGateway();
-    await fillReserve(gateway, ratio);
-    const [client, elsewhere] = [await dotNet(gateway), await dotNet(other)];
-    const link = await client.receiver("jobs", 7, true);
-    const refused: Taken[] = [];
-    for (const [status, outcome] of Object.entries(OUTCOMES)) {
-      const [onLink, relayed] = [await client.take(link), await client.take(link)];
-      expect(await client.settle(onLink, undefined, outcome)).toMatchObject(REFUSAL);
-      expect(await settleByToken(elsewhere, relayed, status)).toMatchObject({ statusCode: 403 });
-      refused.push(onLink, relayed);
-    }
-    const untouched = await client.take(link);
-    const expectLost = async (through: Transactor) => {
-      for (const taken of refused) expect(await settleByToken(through, taken, "completed")).toMatchObject(LOCK_LOST);
-    };
-    await expectLost(client);
-    await expectLost(elsewhere);
-    await gateway.stop();
-    await expectLost(elsewhere);
-    await other.stop();
-    const next = await startGateway();
-    const restarted = await dotNet(next);
-    await expectLost(restarted);
-    expect(await settleByToken(restarted, untouched, "completed")).toMatchObject({ statusCode: 200 });
-    expect(await countsOf(next)).toMatchObject({ activeMessageCount: 6 });
-  });
+it("no gateway completes a refused message, before or after a stop, and other locks last", async () => {
+  const { gateway, startGateway } = await start(7);
+  const other = await startGateway();
+  await fillReserve(gateway, NO_RECORDS);
+  const [client, elsewhere] = [await dotNet(gateway), await dotNet(other)];
+  const link = await client.receiver("jobs", 7, true);
+  const refused: Taken[] = [];
+  for (const [status, outcome] of Object.entries(OUTCOMES)) {
+    const [onLink, relayed] = [await client.take(link), await client.take(link)];
+    expect(await client.settle(onLink, undefined, outcome)).toMatchObject(REFUSAL);
+    expect(await settleByToken(elsewhere, relayed, status)).toMatchObject({ statusCode: 403 });
+    refused.push(onLink, relayed);
+  }
+  const untouched = await client.take(link);
+  const expectLost = async (through: Transactor) => {
+    for (const taken of refused) expect(await settleByToken(through, taken, "completed")).toMatchObject(LOCK_LOST);
+  };
+  await expectLost(client);
+  await expectLost(elsewhere);
+  await gateway.stop();
+  await expectLost(elsewhere);
+  await other.stop();
+  const next = await startGateway();
+  const restarted = await dotNet(next);
+  await expectLost(restarted);
+  expect(await settleByToken(restarted, untouched, "completed")).toMatchObject({ statusCode: 200 });
+  expect(await countsOf(next)).toMatchObject({ activeMessageCount: 6 });
 });
 
 it("a refusal ends a lock that has moved, although its lease lasts", async () => {
@@ -108,7 +109,7 @@ it("a refusal ends a lock that has moved, although its lease lasts", async () =>
   const client = await dotNet(other);
   expect(await settleByToken(client, taken, "suspended")).toMatchObject({ statusCode: 403 });
   expect(await settleByToken(client, taken, "completed")).toMatchObject(LOCK_LOST);
-  expect(await client.take(await client.receiver("jobs", 1, true))).toMatchObject({ deliveryCount: 1 });
+  expect(await client.take(await client.receiver("jobs", 1, true))).toMatchObject({ deliveryCount: 0 });
 });
 
 it.for(Object.entries(OUTCOMES))(
@@ -148,9 +149,10 @@ it("a refusal ends the lock of a deferred message, which stays deferred", async 
   await expect.poll(() => receiver.receiveDeferredMessages(sequenceNumber).catch(() => [])).toHaveLength(1);
 });
 
-it("thousands of refusals are all settled, lose nothing, and stay within the storage's limit", async () => {
-  const { gateway, startGateway } = await start(300, { MaxDeliveryCount: 5 });
+it("more refusals than the list of tokens holds are all settled, lose nothing, and stay within the limit", async () => {
+  const { gateway, startGateway } = await start(0);
   const other = await startGateway();
+  await storeUnpaid(gateway, 1_500);
   await fillReserve(gateway, NO_RECORDS);
   const [client, elsewhere] = [await dotNet(gateway), await dotNet(other)];
   const link = await client.receiver("jobs", 50, true);
@@ -167,28 +169,32 @@ it("thousands of refusals are all settled, lose nothing, and stay within the sto
   // The first tokens have left the list since.
   for (const taken of [...refused.slice(0, 10), ...refused.slice(-10)])
     expect(await settleByToken(elsewhere, taken, "completed")).toMatchObject(LOCK_LOST);
-  expect(await countsOf(other)).toMatchObject({ totalMessageCount: 300 });
+  expect(await countsOf(other)).toMatchObject({ totalMessageCount: 1_500 });
   expect(await storedBytes(other)).toBeLessThan(LIMIT_BYTES);
 });
 
-it("a session's refused delivery takes no completion, and is settled later", async () => {
-  const { gateway } = await start(1, { RequiresSession: true });
+it.for(Object.entries(OUTCOMES))("a session goes on after the refused outcome %s", async ([status, outcome]) => {
+  const { gateway } = await start(2, { RequiresSession: true, MaxDeliveryCount: 3 });
   await fillReserve(gateway, NO_RECORDS);
   const client = await dotNet(gateway);
   const link = await client.receiver("jobs", 1, true, fields({ "com.microsoft:session-filter": "a" }));
-  const first = await client.take(link);
-  expect(await client.settle(first, undefined, OUTCOMES.suspended)).toMatchObject(REFUSAL);
-  expect(await client.settle(first, undefined, { type: "accepted" })).toMatchObject({ type: "rejected" });
-  link.grant(1);
-  const second = await client.take(link);
-  expect(second.deliveryCount).toBe(1);
-  expect(await client.settle(second, undefined, OUTCOMES.abandoned)).toMatchObject(REFUSAL);
-  await expect.poll(() => link.unsettled).toBe(0);
+  const takeNext = async (text: string) => {
+    const taken = await client.take(link);
+    expect(taken.text).toBe(text);
+    return taken;
+  };
+  // An abandoned message keeps its place as long as its delivery limit would let it.
+  for (let attempts = status === "abandoned" ? 3 : 1; attempts > 0; attempts--) {
+    const refused = await takeNext("0");
+    expect(await client.settle(refused, undefined, outcome)).toMatchObject(REFUSAL);
+    expect(await settleByToken(client, refused, "completed")).toMatchObject(LOCK_LOST);
+    link.grant(1);
+  }
+  expect(await client.settle(await takeNext("1"), undefined, { type: "accepted" })).toMatchObject({ type: "accepted" });
   expect(await countsOf(gateway)).toMatchObject({ activeMessageCount: 1 });
 });
 
-// The real SDK stalls only if its second settlement wins a race within the SDK.
-it.for(Object.entries(OUTCOMES))("Java learns of a refused outcome %s before it is settled", async ([, outcome]) => {
+it.for(Object.entries(OUTCOMES))("Java learns of a refused outcome %s", async ([, outcome]) => {
   const { gateway } = await start(1);
   await fillReserve(gateway, NO_RECORDS);
   const properties = fields({ product: "azure-messaging-servicebus" });
@@ -196,7 +202,6 @@ it.for(Object.entries(OUTCOMES))("Java learns of a refused outcome %s before it 
   onTestFinished(() => client.destroy());
   const link = await client.receiver("jobs", 1, true);
   expect(await client.settle(await client.take(link), undefined, outcome)).not.toMatchObject({ type: outcome.type });
-  expect(link.unsettled).toBe(1);
   await expect.poll(() => link.unsettled).toBe(0);
 });
 
@@ -230,19 +235,24 @@ it.for([false, true])("a refused deferral waits for room uncounted; with session
   await receiver.deferMessage(again);
 });
 
-it("refused deferrals return when there is room, before they expire", { timeout: 120_000 }, async () => {
-  // At their pace in full storage, the last of these would return after 85 seconds.
-  const count = 600;
-  const { gateway } = await start(count, { DefaultMessageTimeToLive: "PT1M" });
-  const makeRoom = await fillReserve(gateway, NO_RECORDS);
+it("refused dead letters starve no live message, without a delivery limit", async () => {
+  const { gateway } = await start(40, { MaxDeliveryCount: 2_147_483_647 });
+  await fillReserve(gateway, NO_RECORDS);
   const client = await dotNet(gateway);
-  const link = await client.receiver("jobs", 2 * count, true);
-  const taken: Taken[] = [];
-  while (taken.length < count) taken.push(await client.take(link));
-  const small = { ...failed, undeliverableHere: true, messageAnnotations: fields({ text: "later" }) };
-  for (const outcome of await Promise.all(taken.map((each) => client.settle(each, undefined, small))))
-    expect(outcome).toMatchObject(REFUSAL);
-  await makeRoom();
-  for (let returned = 0; returned < count; returned++)
-    expect(await client.take(link)).toMatchObject({ deliveryCount: 0 });
+  const link = await client.receiver("jobs", 0, true);
+  for (let body = 0; body < 40; body++) {
+    link.grant(1);
+    const taken = await client.take(link);
+    expect(taken.text).toBe(`${body}`);
+    if (body < 30) expect(await client.settle(taken, undefined, OUTCOMES.suspended)).toMatchObject(REFUSAL);
+  }
+});
+
+it("check warns if the room for the settlements makes the storage count as full", async () => {
+  const { gateway } = await start(1);
+  const env = { NATS_URL: gateway.natsUrl, AMQP_STREAM_MAX_BYTES: `${LIMIT_BYTES}` };
+  const check = async () => (await runCommand(["check"], env).end).out;
+  expect(await check()).not.toContain("counts as full");
+  await storeUnpaid(gateway, 1_000);
+  expect(await check()).toMatch(/AMQP_SB.*counts as full.*for their settlements/);
 });

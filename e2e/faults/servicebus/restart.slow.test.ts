@@ -136,7 +136,7 @@ it("brings no completed message back after a crash of nats-server, or has warned
   await sendRound();
   for (let round = 1; round <= 10; round++) {
     if (round < 10) await sendRound();
-    for (let completed = 0; completed < 20; ) {
+    for (let completed = 0; completed < 20;) {
       const messages = await session.receiveMessages(20 - completed);
       for (const message of messages) await session.completeMessage(message);
       completed += messages.length;

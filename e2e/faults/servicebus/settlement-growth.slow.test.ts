@@ -6,7 +6,6 @@ import { expect, it } from "vitest";
 import { fillReserve, LIMIT_BYTES, storedBytes } from "../../harness/servicebus/full-storage.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 
-const QUOTA_EXCEEDED = { code: "QuotaExceeded" };
 const text = "x".repeat(8_000);
 
 async function start(Properties: Record<string, unknown>) {
@@ -31,33 +30,30 @@ it.for<[string, (receiver: ServiceBusReceiver, message: ServiceBusReceivedMessag
   ],
   ["deferrals with a property", (receiver, message) => receiver.deferMessage(message, { text })],
   ["abandons with a property", (receiver, message) => receiver.abandonMessage(message, { text })],
-])("%s are refused at half of the reserve", async ([, settle]) => {
-  const { gateway, client, sender } = await start({});
+])("%s are cut at a fifth of the reserve", async ([, settle]) => {
+  const { gateway, client, sender, counts } = await start({});
   await sender.sendMessages(Array.from({ length: 20 }, () => ({ body: "" })));
-  await fillReserve(gateway, 0);
+  // With the 20 KiB that the messages have prepaid, the storage is just full.
+  await fillReserve(gateway, -0.2);
   const receiver = client.createReceiver("jobs");
   const messages = [];
   while (messages.length < 20) messages.push(await receiveOne(receiver));
-  let refused = 0;
-  for (const message of messages)
-    await settle(receiver, message).catch((error: unknown) => {
-      expect(error).toMatchObject(QUOTA_EXCEEDED);
-      refused++;
-    });
-  expect(refused).toBeGreaterThan(10);
-  expect(refused).toBeLessThan(20);
-  expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES * 0.96);
+  const filledBytes = await storedBytes(gateway);
+  for (const message of messages) await settle(receiver, message);
+  expect(await counts()).toMatchObject({ totalMessageCount: 20 });
+  expect(await storedBytes(gateway)).toBeGreaterThan(filledBytes + text.length);
+  expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES * 0.92);
 });
 
-it("expiries wait at half of the reserve, and follow when there is room", async () => {
+it("without prepaid room, expiries wait at three quarters of the reserve, and follow when there is room", async () => {
   const { gateway, sender, counts } = await start({ DeadLetteringOnMessageExpiration: true });
   await sender.sendMessages(Array.from({ length: 500 }, () => ({ body: "", timeToLive: 3_000 })));
-  const makeRoom = await fillReserve(gateway, 0.2);
+  const makeRoom = await fillReserve(gateway, 0.45);
   await expect.poll(async () => (await counts()).deadLetterMessageCount).toBeGreaterThan(0);
   // Longer than the interval of the sweeps.
   await sleep(4_000);
   expect((await counts()).activeMessageCount).toBeGreaterThan(0);
-  expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES * 0.975);
+  expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES * 0.99);
   await makeRoom();
   await expect.poll(counts).toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: 500 });
 });
@@ -78,8 +74,10 @@ it.for([
       const session = await client.acceptNextSession("jobs");
       for (let deliveryCount = 0; deliveryCount < 3; deliveryCount++) {
         const poison = await receiveOne(session);
-        expect(poison).toMatchObject({ body: "poison", deliveryCount });
-        await session.abandonMessage(poison);
+        const isStored = deadLetterMessageCount > 0;
+        expect(poison).toMatchObject({ body: "poison", deliveryCount: isStored ? deliveryCount : 0 });
+        if (isStored) await session.abandonMessage(poison);
+        else await expect(session.abandonMessage(poison)).rejects.toMatchObject({ code: "QuotaExceeded" });
       }
       const good = await receiveOne(session);
       expect(good.body).toBe("good");
@@ -91,7 +89,7 @@ it.for([
     await makeRoom();
     for (const id of sessions)
       (await client.acceptSession("jobs", id)).subscribe({
-        processMessage: async () => undefined,
+        processMessage: () => Promise.reject(new Error("poison")),
         processError: async () => undefined,
       });
     await expect.poll(counts).toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: 5 });
@@ -109,6 +107,9 @@ it("a message whose last lock expires in full storage is kept, and blocks no oth
   await receiver.completeMessage(good);
   expect([good.body, await counts()]).toMatchObject(["good", { activeMessageCount: 1, deadLetterMessageCount: 0 }]);
   await makeRoom();
-  receiver.subscribe({ processMessage: async () => undefined, processError: async () => undefined });
+  receiver.subscribe({
+    processMessage: () => Promise.reject(new Error("poison")),
+    processError: async () => undefined,
+  });
   await expect.poll(counts).toMatchObject({ activeMessageCount: 0, deadLetterMessageCount: 1 });
 });

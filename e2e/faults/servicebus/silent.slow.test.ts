@@ -8,7 +8,7 @@ import { consumerOf } from "../../harness/rhea/jms.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { connect, connectionString, receiveOne, startNamespace } from "../../harness/servicebus/namespace.ts";
 
-async function start() {
+async function start(timeToLive?: number) {
   const nats = await startNats();
   onTestFinished(() => nats.stop());
   const open = async () => {
@@ -32,7 +32,7 @@ async function start() {
     silent.tap.cut();
     await Promise.all([count("jobs"), admin.createQueue("barrier")]);
   };
-  await asking.sdk.createSender("jobs").sendMessages({ body: "locked" });
+  await asking.sdk.createSender("jobs").sendMessages({ body: "locked", ...(timeToLive && { timeToLive }) });
   return { asking, silent, admin, count, cutOff, locked: await receiveOne(silent.receiver) };
 }
 
@@ -67,12 +67,11 @@ it("a gateway that reconnects does not requeue a message that a silent one holds
 });
 
 it("a message that a silent gateway holds does not expire, but undelivered ones do", async () => {
-  const { asking, silent, admin, count, cutOff, locked } = await start();
+  const { asking, silent, count, cutOff, locked } = await start(5_000);
   await cutOff();
-  for (const queue of ["jobs", "unread"]) {
-    await asking.sdk.createSender(queue).sendMessages({ body: "waiting" });
-    await admin.updateQueue({ ...(await admin.getQueue(queue)), defaultMessageTimeToLive: "PT1S" });
-  }
+  // These expire after the locked one.
+  for (const queue of ["jobs", "unread"])
+    await asking.sdk.createSender(queue).sendMessages({ body: "waiting", timeToLive: 5_000 });
   await expect.poll(() => count("unread")).toBe(0);
   expect(await asking.receiver.peekMessages(5)).toMatchObject([{ body: "locked" }]);
   silent.tap.release();

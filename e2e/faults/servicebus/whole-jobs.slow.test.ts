@@ -1,5 +1,6 @@
 // A stop waits for the whole job, not only for its unsettled delivery. .NET does not run here, so other clients send
 // its SDK's frames.
+
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fields } from "@amqp/codec10";
@@ -8,6 +9,7 @@ import amqplib, { type ConsumeMessage, type SocketOptions } from "amqplib";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import type { BootedGateway } from "../../harness/gateways/booted.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
 import { NatsTap } from "../../harness/nats/tap.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
@@ -219,7 +221,7 @@ it("an idle receive-and-delete link holds up no other connection of its address"
   await stopped;
 });
 
-it("an open transaction is a job, and an idle sender does not wait for it", async () => {
+it("an open transaction is a job, and an idle sender with a coordinator does not wait for it", async () => {
   const queue = await queueWith([]);
   const gateway = await startStopping();
   const [client, idle] = [await dotNet(gateway), await dotNet(gateway)];
@@ -230,6 +232,54 @@ it("an open transaction is a job, and an idle sender does not wait for it", asyn
   await expect.poll(() => idleSender.detached).toBe(true);
   expect(await client.discharge(txnId)).toMatchObject(ACCEPTED);
   await stopped;
+});
+
+it.for([false, true])("a sender stays for another connection's job; with an idle receiver: %s", async (receives) => {
+  const [queue, empty, results] = [await queueWith(["job"]), await queueWith([]), await queueWith([])];
+  const gateway = await startStopping();
+  const [worker, sending] = [clientOf(gateway).createReceiver(queue), clientOf(gateway)];
+  const sender = sending.createSender(results);
+  await sender.sendMessages({ body: "first" });
+  if (receives) await sending.createReceiver(empty).receiveMessages(1, { maxWaitTimeInMs: 100 });
+  const message = await receiveOne(worker);
+  const { stopped } = await expectWaiting(gateway);
+  // The port is closed, so no new connection could send this.
+  await sender.sendMessages({ body: "result" });
+  await worker.completeMessage(message);
+  await stopped;
+});
+
+it("a stopping gateway is no successor", async () => {
+  const start = (env: object) => startNamespace([{ Name: "jobs" }], { env: { AMQP_SHUTDOWN_TIMEOUT: "900", ...env } });
+  const env = { NATS_URL: (await startNats()).url };
+  const gateways = [await start(env), await start(env)] as const;
+  await clientOf(gateways[0])
+    .createSender("jobs")
+    .sendMessages([{ body: "first" }, { body: "second" }]);
+  const [first, second, idle] = [await dotNet(gateways[0]), await dotNet(gateways[1]), await dotNet(gateways[1])];
+  const firstJob = await first.take(await first.receiver("jobs", 1, true));
+  const secondJob = await second.take(await second.receiver("jobs", 1, true));
+  const link = await idle.receiver("jobs", 1, true);
+  const stops = [await expectWaiting(gateways[0]), await expectWaiting(gateways[1])];
+  expect(link.detached).toBe(false);
+  await Promise.all([first.settle(firstJob, undefined, ACCEPTED), second.settle(secondJob, undefined, ACCEPTED)]);
+  await Promise.all(stops.map(({ stopped }) => stopped));
+});
+
+it("a waiting session is no job, although its client schedules messages for other sessions", async () => {
+  const queue = await queueWith([], { requiresSession: true });
+  const gateway = await startStopping("10");
+  const client = clientOf(gateway);
+  const session = await client.acceptSession(queue, "a");
+  const waiting = session.receiveMessages(1, { maxWaitTimeInMs: 60_000 }).catch(() => undefined);
+  const sender = client.createSender(queue);
+  const schedule = () => sender.scheduleMessages({ body: "", sessionId: "b" }, new Date(Date.now() + 60_000));
+  await schedule();
+  const timer = setInterval(() => schedule().catch(() => undefined), 200);
+  const stoppingAt = performance.now();
+  await gateway.stop().finally(() => clearInterval(timer));
+  expect(performance.now() - stoppingAt, "the stop has ended before its timeout").toBeLessThan(10_000);
+  await waiting;
 });
 
 it("the last gateway keeps a sender open for the jobs of its address", async () => {

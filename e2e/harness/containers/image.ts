@@ -2,7 +2,7 @@
 // machine's Node.js, npm, nats-server and a few shell tools.
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { removeFolder, temporaryFolder } from "../owned.ts";
 import type { Podman } from "./podman.ts";
@@ -31,9 +31,13 @@ function fillNodeImage(folder: string): void {
   ];
   for (const [from, to] of programs) {
     copy(from, to);
-    for (const [library] of stdoutOf("ldd", from).matchAll(/\/\S+/g))
-      copy(library, library.replace(`${dirname(from)}/..`, "usr/local"));
+    // The image has no ld.so.cache, so the libraries go into a folder that the loader always searches.
+    for (const [, isNamed, library = ""] of stdoutOf("ldd", from).matchAll(/(=> )?(\/\S+)/g))
+      copy(library, isNamed ? join("usr/lib", basename(library)) : library);
   }
+  // pnpm needs this part of glibc too.
+  const [, libc = ""] = /libc\.so\.6 => (\S+)/.exec(stdoutOf("ldd", process.execPath)) ?? [];
+  copy(join(dirname(libc), "librt.so.1"), "usr/lib/librt.so.1");
   copy(join(locate("npm"), "../.."), "usr/local/lib/node_modules/npm");
   copy(process.env.NODE_EXTRA_CA_CERTS ?? "/etc/ssl/certs/ca-certificates.crt", "etc/ca.pem");
   symlinkSync("../lib/node_modules/npm/bin/npm-cli.js", join(folder, "usr/local/bin/npm"));
@@ -61,8 +65,8 @@ export async function buildImage(podman: Podman): Promise<void> {
     cpSync(locate(process.env.NATS_SERVER_BIN ?? "nats-server"), join(folder, "nats-server")),
   );
   const registry = `npm_config_registry=${stdoutOf("npm", "config", "get", "registry")}`;
-  const variables = ["PATH=/usr/local/bin:/usr/bin", "NODE_EXTRA_CA_CERTS=/etc/ca.pem", "npm_config_store_dir=/store"];
-  await standIn("node", fillNodeImage, ...variables, registry);
+  const variables = ["PATH=/usr/local/bin:/usr/bin", "NODE_EXTRA_CA_CERTS=/etc/ca.pem", "pnpm_config_store_dir=/store"];
+  await standIn("node", fillNodeImage, ...variables, registry, `p${registry}`);
   // pnpm's store saves the downloads.
   const store = `--volume=${dirname(stdoutOf("pnpm", "store", "path"))}:/store`;
   // buildah walks even the ignored folders, which are large here, and which other tests change.

@@ -7,7 +7,7 @@ import { homedir, platform } from "node:os";
 import { BootError, boot, createLog, parseConfig } from "@amqp/gateway";
 import { openBooks } from "../books.ts";
 import { disownOrphan, ownOrphan, ownStop, removeFolder, temporaryFolder } from "../owned.ts";
-import type { Gateway, GatewayOptions, LogLine } from "./gateway.ts";
+import { acceptedRisks, type Gateway, type GatewayOptions, type LogLine } from "./gateway.ts";
 
 /** A gateway that serves in this process. */
 export type BootedGateway = Omit<Gateway, "pid" | "exited" | "kill" | "crash">;
@@ -20,7 +20,11 @@ export type BootOptions = Pick<GatewayOptions, "env" | "args" | "dataDir">;
 export async function bootGateway(options: BootOptions = {}): Promise<BootedGateway> {
   const dataDir = options.dataDir ?? temporaryFolder("amqp-gateway");
   const ports = ["--port", "0", "--nats-port", "0", "--ops-port", "none"];
-  const machine = { env: { ...process.env, ...options.env }, platform: platform(), home: homedir() };
+  const machine = {
+    env: { ...process.env, ...acceptedRisks(options), ...options.env },
+    platform: platform(),
+    home: homedir(),
+  };
   const command = parseConfig([...ports, "--data-dir", dataDir, ...(options.args ?? [])], machine);
   if (command.kind !== "run") throw new BootError(command.kind === "error" ? command.text : "it serves nobody");
   const lines: LogLine[] = [];

@@ -15,7 +15,7 @@ const ENTRY = process.env.NODE_V8_COVERAGE === undefined ? "bin/amqp-gateway.js"
 export const BIN = fileURLToPath(new URL(`../../../apps/gateway/${ENTRY}`, import.meta.url));
 const { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS } = process.env;
 /**
- * An environment without settings for the gateway. It keeps what makes Node.js start faster (scripts/fast-start.mjs).
+ * An environment without settings for the gateway. It keeps what makes Node.js start faster.
  */
 export const BARE_ENV: Readonly<NodeJS.ProcessEnv> = { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS };
 const SERVING = "serving AMQP";
@@ -33,6 +33,12 @@ export interface GatewayOptions {
   readonly dataDir?: string;
   /** Milliseconds until it has to serve. */
   readonly timeout?: number;
+}
+
+/** Accepts the risks of the tests' own NATS servers, which do not sync and admit everybody, unless a test says more. */
+export function acceptedRisks({ env, args }: Pick<GatewayOptions, "env" | "args">): NodeJS.ProcessEnv {
+  const isExternal = env?.NATS_URL !== undefined || args?.includes("--nats-url");
+  return isExternal ? { AMQP_SYNC: "interval", AMQP_ALLOW_OPEN_NATS: "1" } : {};
 }
 
 /** One line of its log: the fields of a JSON line, or the text alone. */
@@ -169,6 +175,7 @@ function launch(options: GatewayOptions, dataDir: string): Launch {
       NODE_EXTRA_CA_CERTS: undefined,
       AMQP_TEST_PORTS: undefined,
       LOG_LEVEL: "debug",
+      ...acceptedRisks(options),
       ...options.env,
     },
     stdio: ["ignore", "pipe", "pipe"],

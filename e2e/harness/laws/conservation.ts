@@ -137,7 +137,7 @@ class Model {
     return index < this.#firstKept && isCounted ? "maxlen" : undefined;
   }
 
-  /** docs/users/guarantees.md, "When a queue is deleted". */
+  /** docs/reference/failures.md, "When a queue is deleted". */
   get #mayAbandonDeadLetters(): boolean {
     const { isExclusive, isExpiring, hasWarned } = this.#life;
     return (isExclusive && this.#wasAbsent) || (!isExpiring && hasWarned && this.#had("storage-full"));

@@ -1,5 +1,6 @@
 // The commands beside a running gateway, with NATS_URL alone, as an operator has them.
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import amqp from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -147,7 +148,7 @@ describe("a visitor", () => {
     await channel.assertQueue("held");
     channel.sendToQueue("held", Buffer.from("1"));
     const before = gateway.lines.length;
-    const consume = start(["consume", "held"], { NATS_URL: gateway.natsUrl });
+    const consume = start(["consume", "held", "--allow-loss"], { NATS_URL: gateway.natsUrl });
     await until(async () => (await channel.checkQueue("held")).consumerCount === 1);
     consume.kill("SIGINT");
     expect(await consume.end).toMatchObject({ code: 130, err: "" });
@@ -261,4 +262,15 @@ describe("the command line", () => {
     expect(out).toContain("purge");
     expect(out).toContain("peek");
   });
+
+  it.for([["--config"], ["check", "--config"], ["definitions", "import"], ["restore"]])(
+    "completes paths after %s",
+    async (words) => {
+      const folder = temporaryFolder("completion");
+      mkdirSync(join(folder, "etc"));
+      writeFileSync(join(folder, "etc/gateway.toml"), "");
+      const { out } = await start(["complete", "--", ...words, join(folder, "e")]).end;
+      expect(out).toContain(join(folder, "etc/gateway.toml"));
+    },
+  );
 });

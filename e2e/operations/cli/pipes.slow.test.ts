@@ -30,8 +30,8 @@ async function fill(queue: string, bodies: readonly (string | Buffer)[], options
   await channel.waitForConfirms();
 }
 
-function onTerminal(args: string): string {
-  return spawnSync("script", ["-qc", `"$NODE" "$BIN" ${args}`, "/dev/null"], {
+function onTerminal(args: string, before = ""): string {
+  return spawnSync("script", ["-qc", `${before} "$NODE" "$BIN" ${args}`, "/dev/null"], {
     env: { ...env, ...BARE_ENV, NODE: process.execPath, BIN, NO_COLOR: "1" },
     encoding: "utf8",
     timeout: PATIENCE,
@@ -48,9 +48,23 @@ it.runIf(isLinux)("escapes a publisher's control characters on a terminal, and k
   }
 });
 
+it.runIf(isLinux)("takes several messages only where no reader can drop them, and shows binary bodies", async () => {
+  await fill("guarded", [Buffer.from([0xff, 0]), "2", "3", "4", "5"]);
+  expect(await start(["consume", "guarded", "-n", "2"], env).end).toMatchObject({
+    code: 1,
+    out: "",
+    err: expect.stringMatching(/queue peek.*queue move.*--allow-loss/),
+  });
+  expect(onTerminal("consume guarded | head -1")).toContain("nothing was consumed");
+  expect(await channel.checkQueue("guarded")).toMatchObject({ messageCount: 5 });
+  expect(onTerminal("consume guarded -n 2")).toMatch(/^base64: \/wA=\r$.*^2\r$/ms);
+  expect(onTerminal('consume guarded -n 2 > "$F"; cat "$F"; rm "$F"', "F=$(mktemp);")).toMatch(/^3\r$.*^4\r$/ms);
+  expect(await channel.checkQueue("guarded")).toMatchObject({ messageCount: 1 });
+});
+
 it("requeues the message that it cannot write to a closed pipe", async () => {
   await fill("closed", ["1", "2", "3"]);
-  const consume = start(["consume", "closed", "--json"], env);
+  const consume = start(["consume", "closed", "--json", "--allow-loss"], env);
   consume.unread();
   expect(await consume.end).toMatchObject({ code: 141, err: "" });
   const bodies: string[] = [];
@@ -69,7 +83,7 @@ it("publishes its JSON lines again", async () => {
   const properties = { messageId: CONTROLS, timestamp: 1e9, deliveryMode: 2, headers: { a: [1, 0.5, { b: true }] } };
   await fill("source", bodies, properties);
   await fill("target", []);
-  const { out } = await start(["consume", "source", "-n", "5", "--json"], env).end;
+  const { out } = await start(["consume", "source", "-n", "5", "--json", "--allow-loss"], env).end;
   expect(await start(["publish", "--json"], env, out).end).toEqual({ code: 0, out: "stored 5\n", err: "" });
   expect(await start(["publish", "", "target", "--json"], env, `${out}{\n${out}`).end).toMatchObject({
     code: 1,

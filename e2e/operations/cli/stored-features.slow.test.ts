@@ -8,6 +8,7 @@ import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { app, DocumentedNats } from "../../harness/nats/documented-nats.ts";
 import { startNats } from "../../harness/nats/server.ts";
@@ -64,7 +65,13 @@ it("keeps the messages through the tutorial's steps, and accepts no earlier key 
   const first = await bootGateway({ dataDir, args: FEATURES });
   await fill(first);
   await first.stop();
-  for (const users of [["--user=admin:secret"], []]) {
+  const configured = await bootGateway({ dataDir, args: ["--user=first:secret", "--management-port=0"] });
+  const http = new Http(managementUrl(configured), "first:secret");
+  await http.ask("PUT", "users/admin", { password: "secret", tags: "administrator" });
+  await http.ask("PUT", "permissions/%2F/admin", { configure: ".*", write: ".*", read: ".*" });
+  await configured.stop();
+  // The second start revokes the first user, so that the third has only a stored one.
+  for (const users of [["--user=first:secret"], ["--auth=users"], []]) {
     const gateway = await bootGateway({ dataDir, args: [...users, "--management-port=0"] });
     const page = `http://127.0.0.1:${gateway.lines.find((line) => line.managementPort)?.managementPort}`;
     const headers = { authorization: `Basic ${btoa("admin:secret")}` };

@@ -76,6 +76,10 @@ describe("deploy/", () => {
     expect([...named].filter((name) => !known.has(name))).toEqual([]);
   });
 
+  it("lets NATS drop a failed machine within seconds, because that machine gets its share of calls until then", () => {
+    expect(Number(/^ping_interval: "(\d+)s"$/m.exec(read("production/nats.conf"))?.[1])).toBeLessThanOrEqual(5);
+  });
+
   it("stops NATS servers in lame duck mode, and waits for longer than that lasts", () => {
     const duration = Number(/^lame_duck_duration: (\d+)s$/m.exec(read("production/nats.conf"))?.[1]);
     for (const folder of ["production", "docker"]) {

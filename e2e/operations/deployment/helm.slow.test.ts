@@ -86,6 +86,7 @@ describe.skipIf(lacksHelm)("the chart", () => {
     ["replicaCount", { replicaCount: 3 }],
     ["the mode single has one pod", { gateway: { replicas: 2 } }],
     ["needs externalNats.urls", { mode: "external" }],
+    ["needs gateway.env.AMQP_SYNC", { mode: "external", externalNats: { urls: ["nats://nats:4222"] } }],
     ["needs mode=external", { externalNats: { urls: ["nats://nats:4222"] } }],
     ["needs tls.enabled", { tls: { enabled: false, existingSecret: "tls" } }],
     ["set backup.existingClaim", { backup: { enabled: true } }],
@@ -264,6 +265,7 @@ describe.skipIf(lacksHelm)("in a namespace with the restricted pod standard", ()
     const objects = install("more", {
       mode: "external",
       externalNats: { urls: ["tls://nats-1.nats:4222"], secretKeys },
+      gateway: { env: { AMQP_SYNC: "always" } },
     });
     const ports = await freePorts(9);
     const portOf = (server: number, port: number): number => ports[3 * server + [4222, 6222, 8222].indexOf(port)] ?? 0;

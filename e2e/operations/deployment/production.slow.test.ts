@@ -89,13 +89,13 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
   execFileSync("openssl", [...request, "-out", cert, "-keyout", key], { stdio: "ignore" });
   const careless = {
     ...{ NATS_URL: (await startNats()).url, AMQP_HOST: "0.0.0.0", AMQP_TLS_CERT: cert, AMQP_TLS_KEY: key },
-    ...{ AMQP_SERVICEBUS: "1", AMQP_SERVICEBUS_EMULATOR_KEY: "always" },
+    ...{ AMQP_SERVICEBUS: "1", AMQP_SERVICEBUS_EMULATOR_KEY: "always", AMQP_ALLOW_OPEN_NATS: "1" },
   };
   const check = (more: object) =>
     `${execFileSync(process.execPath, [BIN, "check"], { env: { ...careless, ...more } })}`;
   const open = check({ AMQP_ALLOW_ANONYMOUS: "1" });
   for (const risk of [
-    "only one replica: use three",
+    "AMQP_SYNC is not set",
     "set max_file",
     "without authentication",
     "well-known key",
@@ -104,13 +104,13 @@ it("has check name each risk of a careless setup, with its remedy", async () => 
     expect(open).toMatch(new RegExp(`^warning .*${risk}`, "m"));
   const synced = check({ AMQP_USER: "admin:change-me", AMQP_SYNC: "always", AMQP_PROFILE: "rabbitmq" });
   expect(synced).toMatch(/^warning .*without TLS.*set AMQP_TLS_CERT/m);
-  expect(synced).not.toContain("there is only one replica");
+  expect(synced).not.toContain("AMQP_SYNC is not set");
   expect(synced).toMatch(/^warning +message size .*set max_payload/m);
 
   const exposed = { ...careless, AMQP_USER: "admin:change-me", AMQP_MANAGEMENT_PORT: "0" };
   const gateway = await startGateway({ env: exposed, args: ["--tls-port", "0"] });
   const shown = await new Http(managementUrl(gateway), exposed.AMQP_USER).get("check");
-  for (const risk of ["only one replica: use three", "set max_file", "well-known key", "renew the certificate"])
+  for (const risk of ["a power cut can lose", "set max_file", "well-known key", "renew the certificate"])
     expect(shown).toContainEqual(expect.objectContaining({ state: "warning", text: expect.stringContaining(risk) }));
   await gateway.stop();
 });

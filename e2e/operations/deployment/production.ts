@@ -124,7 +124,8 @@ export class Production {
     const gateway = await startGateway({
       program: ["env", "-C", this.mount(`gateway-${index + 1}`), process.execPath, BIN],
       args: [...management, "--host", "127.0.0.1", "--port", "none", "--tls-port", `${this.amqpPorts[index]}`, ...args],
-      env: { ...this.env, ...env },
+      // The deployment's own files must satisfy the start.
+      env: { AMQP_SYNC: "", AMQP_ALLOW_OPEN_NATS: "", ...this.env, ...env },
     });
     this.gateways[index] = gateway;
     return gateway;

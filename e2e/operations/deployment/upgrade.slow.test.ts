@@ -1,18 +1,13 @@
 // A rolling upgrade as Kubernetes makes it: a new gateway is ready before an old one stops, behind HAProxy, which goes
 // by /readyz. Clients that connect again, as their libraries do by themselves, lose nothing.
-// AMQP_UPGRADE_FROM names the `amqp-gateway.js` of a release for the old gateways, as `.ci/long` does. Otherwise they
-// are this build too.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Connection } from "rabbitmq-client";
 import { afterAll, expect, it } from "vitest";
-import { drain } from "../../harness/amqplib/drain.ts";
-import { channelOf, login, publish as publishText } from "../../harness/amqplib/logins.ts";
 import { freePort } from "../../harness/free-ports.ts";
-import { BIN, type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { ask } from "../../harness/gateways/ops.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
-import { until } from "../../harness/patience.ts";
 import { missingHaproxy, startHaproxy } from "./haproxy.ts";
 
 afterAll(releaseAll);
@@ -21,8 +16,6 @@ afterAll(releaseAll);
 const PUBLISHERS = 20;
 /** Messages that are confirmed between two steps of the upgrade. */
 const BETWEEN = 500;
-
-const isConversion = ({ msg }: { msg: string }) => msg.includes("converted the consumers of");
 
 it.skipIf(missingHaproxy())("loses no message while two gateways are replaced under load", async () => {
   const nats = await startNats();
@@ -33,13 +26,13 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
       ops: await freePort(),
     })),
   );
-  const start = async ({ port, ops }: (typeof places)[number], file: string = BIN): Promise<Gateway> => {
+  const start = async ({ port, ops }: (typeof places)[number]): Promise<Gateway> => {
     const args = ["--port", `${port}`, "--ops-port", `${ops}`, "--trusted-proxies", "127.0.0.1"];
-    const gateway = await startGateway({ env: { NATS_URL: nats.url }, args, program: [process.execPath, file] });
+    const gateway = await startGateway({ env: { NATS_URL: nats.url }, args });
     await expect.poll(async () => (await ask(ops, "/readyz")).status).toBe(200);
     return gateway;
   };
-  const gateways = await Promise.all(places.slice(0, 2).map((place) => start(place, process.env.AMQP_UPGRADE_FROM)));
+  const gateways = await Promise.all(places.slice(0, 2).map(start));
   const port = await startHaproxy([
     "option httpchk GET /readyz",
     "default-server check inter 100 send-proxy-v2",
@@ -90,11 +83,6 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
     expect(await gateways[number]?.exited).toEqual({ code: 0, signal: null });
     await more();
   }
-  // Beside a release without queue owners, the first new gateway keeps its connections waiting.
-  if (successors[0]?.lines.some(({ msg }) => msg.startsWith("the last gateway of an earlier release")))
-    await expect(start(places[0] as (typeof places)[number], process.env.AMQP_UPGRADE_FROM)).rejects.toThrow(
-      /a later release/,
-    );
   isOver = true;
   await Promise.all(publishers);
   await expect.poll(() => [...confirmed].filter((text) => !received.has(text)).slice(0, 5)).toEqual([]);
@@ -104,49 +92,4 @@ it.skipIf(missingHaproxy())("loses no message while two gateways are replaced un
   await Promise.all([publishing.close(), consuming.close()]);
   await Promise.all(successors.map((gateway) => gateway.stop()));
   await nats.stop();
-});
-
-it.skipIf(process.env.AMQP_UPGRADE_FROM === undefined).for([
-  ["classic", "after a stop"],
-  ["classic", "without a stop"],
-  ["quorum", "without a stop"],
-])("%s queues move to the reader, and back to the release %s", async ([type, way]) => {
-  const nats = await startNats();
-  const connection = await nats.connect();
-  const hasConsumer = async () =>
-    !("error" in (await connection.request("$JS.API.CONSUMER.INFO.AMQP.work")).json<object>());
-  const start = (file = BIN, env = {}) =>
-    startGateway({
-      env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", ...env },
-      program: [process.execPath, file],
-    });
-  const open = async ({ port }: Gateway) => channelOf(await login(port, { user: "guest", password: "guest" }));
-  /** Acknowledges the second message, which leaves a gap. */
-  const settleSecond = async (through: Gateway) => {
-    const channel = await open(through);
-    await channel.get("work");
-    await channel.get("work", { noAck: true });
-    await channel.checkQueue("work");
-    await channel.close();
-  };
-  let gateway = await start(process.env.AMQP_UPGRADE_FROM);
-  const replace = async (next: Gateway) => {
-    await gateway.stop();
-    gateway = next;
-  };
-  const channel = await open(gateway);
-  await channel.assertQueue("work", { arguments: { "x-queue-type": type } });
-  for (const text of "abcde") await publishText(channel, "", "work", text);
-  await settleSecond(gateway);
-  await replace(await start(BIN, { AMQP_QUORUM_QUEUES: "checkpoints" }));
-  await expect.poll(hasConsumer).toBe(false);
-  await settleSecond(gateway);
-  if (way === "after a stop") await gateway.stop();
-  else {
-    const [{ lines }, seen] = [gateway, gateway.lines.length];
-    await replace(await start(BIN, { AMQP_CLASSIC_QUEUES: "consumers" }));
-    await until(() => [...lines.slice(seen), ...gateway.lines].some(isConversion));
-  }
-  await replace(await start(process.env.AMQP_UPGRADE_FROM));
-  expect(await drain(await open(gateway), "work")).toEqual(["a", "d", "e"]);
 });

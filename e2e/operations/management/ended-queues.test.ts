@@ -5,6 +5,7 @@ import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 const ADMIN = { user: "admin", password: "secret" };
@@ -41,6 +42,26 @@ const ENDINGS: Readonly<Record<string, (channel: ConfirmChannel, queue: string, 
 };
 
 afterAll(releaseAll);
+
+it.for([
+  { late: "CONSUMER.INFO", delayMs: 50, when: "its consumer is deleted before NATS answers the count" },
+  { late: "CONSUMER.(INFO|DELETE)", delayMs: 2_000, when: "NATS answers the count late" },
+])("a queue is listed with its messages if $when", async ({ late, delayMs }) => {
+  const nats = await startNats();
+  const tap = await NatsTap.start(nats.port);
+  const env = { NATS_URL: tap.url, AMQP_USER: "admin:secret" };
+  const gateway = await bootGateway({ env, args: ["--management-port=0"] });
+  const connection = await login(gateway.port, ADMIN);
+  await ENDINGS.exclusive?.(await channelOf(connection), "counted", MESSAGES);
+  tap.hold(new RegExp(`${late}.*counted`));
+  tap.intercept = ({ subject }) => {
+    if (/CONSUMER\.DELETE.*counted/.test(subject)) setTimeout(() => tap.release(), delayMs);
+    return false;
+  };
+  await connection.close();
+  const http = new Http(managementUrl(gateway), "admin:secret");
+  await expect.poll(() => http.get("discards?reason=deleted")).toMatchObject([{ name: "counted", messages: MESSAGES }]);
+});
 
 describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {
   let gateways: readonly BootedGateway[];

@@ -1,7 +1,7 @@
 // What the page's forms offer and show, checked against the API without a browser.
 import { deflateSync, gzipSync } from "node:zlib";
 import { encodeMessage, typed } from "@amqp/codec10";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, it } from "vitest";
 import * as keys from "../../../apps/console/src/dialogs/keys.ts";
 import { fromRows, toRows } from "../../../apps/console/src/dialogs/rows.ts";
@@ -52,7 +52,8 @@ it("the API accepts the example of every key", async () => {
     exchange: examples(keys.CALL_FROM_NATS_KEYS, /dest-queue/),
     service: examples(keys.CALL_TO_NATS_KEYS),
     "events-queue": examples(keys.EVENTS_FROM_NATS_KEYS, /exchange/),
-    "events-exchange": examples(keys.EVENTS_FROM_NATS_KEYS, /dest-queue/),
+    // Two shovels may not share a consumer.
+    "events-exchange": { ...examples(keys.EVENTS_FROM_NATS_KEYS, /dest-queue/), "src-consumer": "other" },
     "events-out": examples(keys.EVENTS_TO_NATS_KEYS),
   }))
     await accept("PUT", `parameters/shovel/%2F/call-${name}`, { value });
@@ -73,8 +74,8 @@ it("a misspelled policy key gets a whole sentence", async () => {
   expect(body.reason).toMatch(/did you mean message-ttl\?$/);
 });
 
-it("rows keep every value that is not edited, and refuse to round or drop one", () => {
-  fc.assert(
+it("rows keep every value that is not edited, and refuse to round or drop one", async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (object) => {
       expect(JSON.stringify(fromRows(JSON.parse(JSON.stringify(toRows(object)))))).toBe(JSON.stringify(object));
     }),

@@ -121,9 +121,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
       await page.locator("summary").click();
       await page.getByRole("button", { name: /^Edit and send/ }).click();
       const dialog = page.getByRole("dialog");
-      expect(await dialog.getByLabel("Payload", { exact: true }).inputValue()).toBe(
-        JSON.stringify(JSON.parse(NEEDLE), undefined, 2),
-      );
+      expect(await dialog.getByLabel("Payload", { exact: true }).inputValue()).toBe(NEEDLE);
       await dialog.getByLabel("Payload", { exact: true }).fill(FIXED);
       await dialog.getByRole("group", { name: headers }).getByLabel("Value of region").fill("eu");
       await dialog.getByRole("button", { name: "Send" }).click();

@@ -1,6 +1,8 @@
 // SIGKILL in the middle of a move, for the gateway that serves the API and for `queue move`.
+
 import { ServiceBusClient } from "@azure/service-bus";
 import { afterEach, expect, it } from "vitest";
+import { startCluster } from "../../faults/cluster/site.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { startNats } from "../../harness/nats/server.ts";
@@ -15,10 +17,14 @@ const ALL = Array.from({ length: TOTAL }, (_, n) => `${n}`);
 afterEach(releaseAll);
 
 it.each([
-  { kind: "an AMQP queue", path: "queues/%2F", flags: [], depth: "messages" },
-  { kind: "a Service Bus queue", path: "servicebus", flags: ["--servicebus"], depth: "active" },
-])("neither loses nor repeats a message of $kind", async ({ path, flags, depth }) => {
-  const env = { NATS_URL: (await startNats()).url };
+  { kind: "an AMQP queue", path: "queues/%2F", flags: [], depth: "messages", servers: 1 },
+  { kind: "an AMQP queue on three servers", path: "queues/%2F", flags: [], depth: "messages", servers: 3 },
+  { kind: "a Service Bus queue", path: "servicebus", flags: ["--servicebus"], depth: "active", servers: 1 },
+])("neither loses nor repeats a message of $kind", async ({ path, flags, depth, servers }) => {
+  const env =
+    servers === 1
+      ? { NATS_URL: (await startNats()).url }
+      : { NATS_URL: (await startCluster()).urls, AMQP_STREAM_REPLICAS: "3" };
   const site = await startSite({ env });
   if (flags.length === 0) {
     for (const queue of ["bulk", "parked"]) await site.channel.assertQueue(queue);

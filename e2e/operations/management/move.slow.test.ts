@@ -114,7 +114,7 @@ it("moves to a queue or an exchange, and keeps what the target cannot take", asy
     expect((await move("source", body)).status, JSON.stringify(body)).toBe(status);
   expect((await move("source", { to_exchange: "orders" })).body).toMatchObject({ moved: 0, skipped: [{ count: 5 }] });
   expect((await move("source", { to_queue: "small" })).body.reason).toBe(
-    "stopped after 2 of 5 messages: the target queue is full",
+    "stopped after 2 of 5 messages: the target queue is full, so the others stay where they are",
   );
   expect((await move("source", { to_queue: "source" })).body.moved).toBe(3);
   await move("source", { to_exchange: "orders", routing_key: "routed.x", count: 1 });
@@ -126,24 +126,79 @@ it("moves to a queue or an exchange, and keeps what the target cannot take", asy
   ]).toEqual([["4", "3"], ["2"], ["1", "0"]]);
 });
 
-it("refuses a move that would make its target drop messages", async () => {
-  const { channel } = site;
+it("fills the room of a target, pushes nothing out of it, and leaves the others unchanged", async () => {
+  const { channel, http } = site;
   await channel.assertQueue("ten");
   for (let n = 0; n < 10; n++) channel.sendToQueue("ten", Buffer.from(`${n}`));
-  await channel.waitForConfirms();
   for (const [name, args] of Object.entries({
     short: { "x-max-length": 3 },
     light: { "x-max-length-bytes": 3 },
-    astray: { "x-max-length": 3, "x-dead-letter-exchange": "missing" },
+    astray: { "x-max-length": 3, "x-dead-letter-exchange": "amq.direct" },
+    spill: { "x-max-length": 3, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "ten" },
   })) {
     await channel.assertQueue(name, { arguments: args });
-    expect((await move("ten", { to_queue: name, count: 4 })).body.reason).toContain(`'${name}' would drop messages`);
-    expect((await move("ten", { to_queue: name, count: 2 })).body.moved).toBe(2);
-    expect((await move("ten", { to_queue: name, count: 2 })).status).toBe(400);
+    channel.sendToQueue(name, Buffer.from("x"));
+    await channel.waitForConfirms();
+    const before = await peek("ten");
+    expect((await move("ten", { to_queue: name })).body.reason).toContain(
+      `stopped after 2 of ${before.length} messages`,
+    );
+    expect([await peek(name), await peek("ten")]).toEqual([["x", ...before.slice(0, 2)], before.slice(2)]);
   }
-  await channel.assertQueue("spill", { maxLength: 1, deadLetterExchange: "", deadLetterRoutingKey: "ten" });
-  expect((await move("ten", { to_queue: "spill" })).body.moved).toBe(4);
-  await expect.poll(() => peek("ten")).toEqual(["6", "7", "8"]);
+  expect(await http.get("queues/%2F/ten/peek")).toMatchObject([{ redelivered: false }, { redelivered: false }]);
+});
+
+it("lets two moves share the room of one target", async () => {
+  const { channel, gateway } = site;
+  await channel.assertQueue("shared", { maxLength: 300 });
+  for (const queue of ["left", "right"]) {
+    await channel.assertQueue(queue);
+    for (let n = 0; n < 250; n++) channel.sendToQueue(queue, Buffer.from(`${queue}${n}`));
+  }
+  await channel.waitForConfirms();
+  await Promise.all([
+    runCommand(["queue", "move", "left", "--to", "shared"], { NATS_URL: gateway.natsUrl }),
+    ...[1, 2].map(() => move("right", { to_queue: "shared", count: 125 })),
+  ]);
+  const found = [await drain(channel, "shared"), await drain(channel, "left"), await drain(channel, "right")];
+  expect([found[0]?.length, new Set(found.flat()).size]).toEqual([300, 500]);
+});
+
+it.for(["drop-head", "reject-publish"])("goes on while a consumer makes room in a %s queue", async (overflow) => {
+  const [from, to] = [`letters.${overflow}`, `work.${overflow}`];
+  const bodies = Array.from({ length: 150 }, (_, n) => `${n}`);
+  const channel = await site.connection.createConfirmChannel();
+  await channel.assertQueue(from);
+  await channel.assertQueue(to, { maxLength: 100, overflow, deadLetterExchange: "amq.direct" });
+  for (const body of bodies) channel.sendToQueue(from, Buffer.from(body));
+  await channel.waitForConfirms();
+  const received: string[] = [];
+  await channel.prefetch(1);
+  await channel.consume(to, (message) => {
+    received.push(`${message?.content}`);
+    if (message) setTimeout(() => channel.ack(message), 2);
+  });
+  expect((await move(from, { to_queue: to })).body).toMatchObject({ total: 150, moved: 150 });
+  await expect.poll(() => received).toEqual(bodies);
+});
+
+it.for([
+  [
+    "MassTransit",
+    { "MT-Fault-InputAddress": "rabbitmq://host/shop/MassTransit%20in?bind=true", "MT-Fault-Message": "no stock" },
+  ],
+  ["NServiceBus", { "NServiceBus.FailedQ": "NServiceBus in", "NServiceBus.ExceptionInfo.Message": "no stock" }],
+] as const)("sends a message back from the error queue of %s", async ([name, headers]) => {
+  const { channel, http } = site;
+  for (const queue of [`${name} in`, `${name}_error`]) await channel.assertQueue(queue);
+  const delayed = { "x-death": [{ queue: "delay", reason: "expired" }] };
+  channel.sendToQueue(`${name}_error`, Buffer.from("failed"), { headers: { ...headers, ...delayed } });
+  await channel.waitForConfirms();
+  expect((await http.get(`queues/%2F/${name}_error/dead-letters`)).groups).toMatchObject([
+    { origin: `${name} in`, reason: "no stock", count: 1 },
+  ]);
+  await move(`${name}_error`, {});
+  expect(await drain(channel, `${name} in`)).toEqual(["failed"]);
 });
 
 it("checks the length limit of each queue behind an exchange, for the messages that it would get", async () => {
@@ -156,8 +211,7 @@ it("checks the length limit of each queue behind an exchange, for the messages t
     await channel.assertQueue(`size.${size}`, { maxLength: 2 });
     await channel.bindQueue(`size.${size}`, "by-size", "", { size });
   }
-  expect((await move("mixed", { to_exchange: "by-size" })).body.reason).toMatch(/'size.l' would drop.*would get 3/);
-  expect((await move("mixed", { to_exchange: "by-size", count: 4 })).body.moved).toBe(4);
+  expect((await move("mixed", { to_exchange: "by-size" })).body.reason).toContain("stopped after 4 of 5");
   expect([await drain(site.channel, "size.s"), await drain(site.channel, "size.l")].map(String)).toEqual([
     "s,s",
     "l,l",
@@ -184,6 +238,22 @@ it("lets a moved dead letter pass the queues where it expired, and still ends a 
     await move("end", { to_queue: count < 3 ? "t1" : "c1" });
   }
   await expect.poll(() => JSON.stringify(gateway.lines)).toContain("dead-letter cycle");
+});
+
+it("counts the messages that wait for a retry as those of a queue that is deleted", async () => {
+  const { channel, http, gateway } = site;
+  const retries = { "x-queue-type": "quorum", "x-delayed-retry-type": "all", "x-delayed-retry-min": 600_000 };
+  await channel.assertQueue("retried", { arguments: retries });
+  for (const body of ["1", "2"]) channel.sendToQueue("retried", Buffer.from(body));
+  await channel.waitForConfirms();
+  for (const _ of [1, 2]) await channel.get("retried").then((message) => message && channel.reject(message, true));
+  await expect.poll(() => http.get("queues/%2F/retried/delayed")).toMatchObject({ messages: 2 });
+  await expect.poll(() => http.get("queues/%2F/retried")).toMatchObject({ messages: 0 });
+  const remove = (...flags: string[]): Promise<Ran> =>
+    runCommand(["queue", "delete", "retried", ...flags], { NATS_URL: gateway.natsUrl });
+  expect(await remove("--if-empty")).toMatchObject({ code: 1 });
+  expect((await http.ask("DELETE", "queues/%2F/retried?if-empty=true")).status).toBe(400);
+  expect(await remove()).toMatchObject({ code: 0, out: "deleted retried with 2 messages (2 delayed)\n" });
 });
 
 it("says what `queue move` did not find or move", async () => {

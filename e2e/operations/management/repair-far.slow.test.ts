@@ -1,4 +1,4 @@
-// A repair behind more messages than a move may hold. A delivery limit lowers that number from 500,000 to 10,000.
+// A repair behind a deep backlog, on two gateways.
 import { afterEach, expect, it } from "vitest";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";

@@ -2,7 +2,7 @@
 import type { ServiceBusClient } from "@azure/service-bus";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { releaseAll } from "../../harness/owned.ts";
-import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
+import { connect, connectionString, receiveOne } from "../../harness/servicebus/namespace.ts";
 import { type Ran, runCommand } from "../cli/run.ts";
 import { poisonEntity, type Site, startSite } from "./incident.ts";
 
@@ -45,6 +45,38 @@ it("sends a dead letter back as it was sent, past duplicate detection", async ()
   const left = await client.createReceiver("payments", { subQueueType: "deadLetter" }).receiveMessages(1);
   expect(left).toMatchObject([{ body: "other" }]);
   expect(await site.http.get(at("payments"))).toMatchObject({ active: 0, dead_letters: 1 });
+});
+
+it.for(["command", "API"])("a move by the %s leaves locked dead letters in place, and counts them", async (way) => {
+  const queue = `repaired-${way}`;
+  await site.http.ask("PUT", at(queue), { kind: "queue" });
+  for (const body of ["locked", "deferred", "free"]) await poisonEntity(client, [queue], { body }, "Bad");
+  const letters = client.createReceiver(queue, { subQueueType: "deadLetter" });
+  const [locked, second] = [await receiveOne(letters), await receiveOne(letters)];
+  await letters.deferMessage(second);
+  const deferred = await letters.receiveDeferredMessages(second.sequenceNumber ?? []);
+  const report =
+    way === "command"
+      ? await run("queue", "move", queue, "--dead-letters")
+      : await site.http.ask("POST", `${at(`${queue}/$DeadLetterQueue`)}/move`, {});
+  expect(JSON.stringify(report)).toMatch(/\b2\b[^}]*a receiver has locked them|a receiver has locked them\D*2\b/);
+  for (const letter of [locked, ...deferred]) await letters.completeMessage(letter);
+  expect(await client.createReceiver(queue).peekMessages(9)).toMatchObject([{ body: "free" }]);
+});
+
+it("reports a send that stores no copy", async () => {
+  await site.http.ask("PUT", at("unheard"), { kind: "topic" });
+  await site.http.ask("PUT", at("once"), { kind: "queue", properties: { RequiresDuplicateDetection: true } });
+  const properties = { message_id: "1" };
+  const post = async (entity: string): Promise<unknown> =>
+    (await site.http.ask("POST", `${at(entity)}/send`, { payload: "x", properties })).body;
+  const send = async (entity: string): Promise<string> =>
+    (await run("servicebus", "send", entity, "--body", "x", "--properties", JSON.stringify(properties))).out;
+  expect([await post("unheard"), await post("once"), await post("once")]).toEqual(
+    ["unmatched", "stored", "duplicate"].map((result) => ({ result })),
+  );
+  expect(await send("unheard")).toContain("not stored: no subscription");
+  expect(await send("once")).toContain("not stored: duplicate detection");
 });
 
 it("sends a subscription's dead letter back to that subscription alone", async () => {

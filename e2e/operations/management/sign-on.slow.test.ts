@@ -108,8 +108,11 @@ async function signOn(page: Page): Promise<void> {
 
 /** The header of the page's next request that the gateway accepts. */
 async function nextAuthorization(page: Page): Promise<string | undefined> {
+  // An earlier request, with an earlier token, may still be under way.
+  const sent = new Set<unknown>();
+  page.on("request", (request) => void sent.add(request));
   const [response] = await Promise.all([
-    page.waitForResponse((each) => each.ok() && /\/api\/(?!auth)/.test(each.url())),
+    page.waitForResponse((each) => sent.has(each.request()) && each.ok() && /\/api\/(?!auth)/.test(each.url())),
     page.evaluate("location.hash = location.hash === '#/queues' ? '#/exchanges' : '#/queues'"),
   ]);
   return response.request().headers().authorization;

@@ -443,6 +443,50 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     await command.end;
   });
 
+  it("lets unused, empty queues expire on both brokers, and keeps one with moved messages", async () => {
+    // The queues must outlive the command's start, which is their first use.
+    const expiring = { "x-expires": 30_000 };
+    await fill("brief.empty", 0, undefined, expiring);
+    await fill("brief.delay", 1, undefined, { ...expiring, "x-message-ttl": 15_000 });
+    await fill("brief.kept", 1, undefined, expiring);
+    const command = migrate("--run", "--vhost", "/", "--queues", "^brief");
+    const namesIn = async (api: Http): Promise<string[]> =>
+      (await api.get("queues/%2F")).flatMap(({ name }: { name: string }) => (name.startsWith("brief") ? name : []));
+    await expect.poll(() => depthOf("brief.kept")).toBe(1);
+    await expect
+      .poll(async () => [await namesIn(rabbit), await namesIn(http)], { timeout: 120_000, interval: 1_000 })
+      .toEqual([["brief.kept"], ["brief.kept"]]);
+    expect(await depthOf("brief.kept")).toBe(1);
+    command.kill("SIGINT");
+    await command.end;
+  }, 180_000);
+
+  it("waits for room in a queue that would drop its oldest messages", async () => {
+    await fill("ring", 8, undefined, { "x-max-length": 10 });
+    const here = await channelOf(await login(other.port, GUEST));
+    await here.assertQueue("ring", { maxLength: 10 });
+    for (const id of numbers(8)) here.sendToQueue("ring", Buffer.alloc(0), { messageId: `own ${id}` });
+    await here.waitForConfirms();
+    const command = migrate("--run", "--skip-definitions", "--queues", "^ring");
+    await until(() => command.said().includes("length limit"));
+    const ids: string[] = [];
+    await here.consume("ring", (message) => ids.push(message?.properties.messageId), { noAck: true });
+    await expect.poll(() => ids).toEqual([...numbers(8).map((id) => `own ${id}`), ...numbers(8)]);
+    command.kill("SIGINT");
+    await command.end;
+  });
+
+  it("imports an export of the gateway that has Service Bus entities", async () => {
+    const gateway = await bootGateway({ args: ["--profile", "rabbitmq", "--servicebus", "--management-port", "0"] });
+    const here = new Http(managementUrl(gateway));
+    for (const path of ["servicebus/entity", "queues/%2F/exported"]) await here.ask("PUT", path, {});
+    const exported = await here.get("definitions");
+    await gateway.stop();
+    expect(exported.servicebus_entities).toHaveLength(1);
+    expect((await tellRabbit("POST", "definitions", exported)).status).toBe(204);
+    expect((await rabbit.ask("DELETE", "queues/%2F/exported")).status).toBe(204);
+  });
+
   it("does not bring its guest", async () => {
     const { natsUrl, port, stop } = await bootGateway({
       env: { AMQP_PROFILE: "rabbitmq", AMQP_USER: "admin:secret", NATS_URL: (await startNats()).url },

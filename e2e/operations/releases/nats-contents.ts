@@ -16,7 +16,7 @@ const CALLS = {
   add: { "src-uri": "amqp://", "src-queue": "to-math", "dest-protocol": "nats", "dest-subject": "math.add" },
 };
 
-interface Running {
+export interface Running {
   readonly port: number;
   readonly managementPort: number;
   readonly nats: readonly string[];

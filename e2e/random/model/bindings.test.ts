@@ -19,7 +19,7 @@ describe("a broker against the model of AMQP", () => {
   });
 
   it("reports a history that fails as a short one", async () => {
-    const operations = history(1, 200);
+    const operations = await history(1, 200);
     const fails = async (part: readonly Operation[]): Promise<boolean> =>
       part.some(({ do: what }) => what === "purge") && part.some(({ do: what }) => what === "recover");
     expect(await fails(operations)).toBe(true);

@@ -94,7 +94,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
 );
 
 /** The history of a seed: the same seed, the same operations. */
-export function history(seed: number, steps: number): readonly Operation[] {
+export function history(seed: number, steps: number): Promise<readonly Operation[]> {
   return fc.sample(operation, { seed, numRuns: steps });
 }
 
@@ -161,7 +161,7 @@ export async function shrink(
   const end = Date.now() + milliseconds;
   let shortest = failing;
   for (let chunk = Math.ceil(shortest.length / 2); chunk >= 1; chunk = Math.floor(chunk / 2)) {
-    for (let at = 0; at < shortest.length && Date.now() < end; ) {
+    for (let at = 0; at < shortest.length && Date.now() < end;) {
       const without = [...shortest.slice(0, at), ...shortest.slice(at + chunk)];
       if (await fails(without)) shortest = without;
       else at += chunk;

@@ -17,7 +17,7 @@ export const PATIENT = { timeout: 3 * PATIENCE + STEPS * 50 + SHRINKING };
 
 /** Fails where broker and model differ. */
 export async function expectNoDifference(seed: number): Promise<void> {
-  const operations = history(seed, STEPS);
+  const operations = await history(seed, STEPS);
   const place = thisPlace();
   const difference = await differenceIn(place, operations);
   if (difference === undefined) return;

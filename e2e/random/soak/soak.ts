@@ -174,7 +174,7 @@ async function sample(
 async function settledCounts(counts: () => Promise<Counts>, before: Counts | undefined): Promise<Counts> {
   const end = performance.now() + SETTLED;
   let last = await counts();
-  for (let same = 0; performance.now() < end; ) {
+  for (let same = 0; performance.now() < end;) {
     await sleep(1_000);
     const next = await counts();
     const isDone =

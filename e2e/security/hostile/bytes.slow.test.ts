@@ -25,7 +25,7 @@ keepUnharmed(() => gateway);
 async function answerTo(octets: Uint8Array): Promise<Buffer> {
   const socket = connect(at.port, at.host);
   const chunks: Buffer[] = [];
-  socket.on("data", (chunk) => chunks.push(chunk));
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk));
   socket.on("error", () => undefined);
   socket.write(octets);
   await until(() => socket.closed);
@@ -150,7 +150,7 @@ describe.concurrent("octets after the handshake", () => {
       methodOf(0, "connection.close", { replyCode: 200 }),
     ]);
     let answer = Buffer.alloc(0);
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       answer = Buffer.concat([answer, chunk]);
     });
     const closed = new Promise((resolve) => socket.once("close", resolve));

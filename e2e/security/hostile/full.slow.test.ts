@@ -78,7 +78,7 @@ it("a consumer that rejects while there is no room for dead letters is given a l
   socket.send(1, "basic.consume", { queue: "rejected", consumerTag: "t" });
   await socket.expect("basic.consume-ok");
   let delivered = 0;
-  for (let isIdle = false; !isIdle; ) {
+  for (let isIdle = false; !isIdle;) {
     const before = delivered;
     for (const received of await socket.collect(1_000)) {
       if (received.kind !== "method" || received.method.name !== "basic.deliver") continue;
@@ -95,7 +95,7 @@ it("a consumer that rejects while there is no room for dead letters is given a l
   expect(warnings()).toBeLessThan(10);
   socket.send(1, "queue.purge", { queue: "other" });
   // That makes room: it is given more, perhaps before it is told.
-  for (let isPurged = false, goesOn = false; !(isPurged && goesOn); ) {
+  for (let isPurged = false, goesOn = false; !(isPurged && goesOn);) {
     const received = await socket.next();
     if (received.kind !== "method") continue;
     isPurged ||= received.method.name === "queue.purge-ok";

@@ -150,7 +150,7 @@ async function run(port: number, octets: Buffer, piece: number, reset: boolean, 
     clearTimeout(quiet);
     quiet = setTimeout(() => (reset ? socket.resetAndDestroy() : socket.destroy()), silence);
   };
-  socket.on("data", (chunk) => {
+  socket.on("data", (chunk: Buffer) => {
     chunks.push(chunk);
     hangUp();
   });
@@ -178,7 +178,7 @@ it(
     let [round, before] = [0, 0];
     for (; round < 2 * WARM_UP_ROUNDS || Date.now() < end; round++) {
       if (round === WARM_UP_ROUNDS) before = await retainedBytes(gateway);
-      const drawn = fc.sample(attack, { seed: SEED + round, numRuns: 20 });
+      const drawn = await fc.sample(attack, { seed: SEED + round, numRuns: 20 });
       await Promise.all(
         drawn.map(({ mutations, piece, reset }) =>
           run(

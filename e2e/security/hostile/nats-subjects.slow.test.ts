@@ -2,7 +2,7 @@
 // arbitrary JSON, and the gateways' own messages with one value replaced. AMQP_PROPERTY_SEED changes them.
 import type { Msg, MsgHdrs } from "@nats-io/nats-core";
 import { connect as connectNats } from "@nats-io/transport-node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { freePorts } from "../../harness/free-ports.ts";
@@ -106,7 +106,7 @@ it("no message on a gateway's NATS subscriptions stops it", async () => {
       reply: fc.constantFrom("", "nobody", "$JS.ACK.x", "$JS.ACK.AMQP.x.a.b.c.d.e"),
       block: fc.option(headerBlocks, { freq: 2 }),
     });
-    for (const { to, payload, reply, block } of fc.sample(messages, MESSAGES_PER_SUBSCRIPTION)) {
+    for (const { to, payload, reply, block } of await fc.sample(messages, { numRuns: MESSAGES_PER_SUBSCRIPTION })) {
       // Cast: the client cannot encode malformed headers.
       const headers = block === null ? {} : { headers: { encode: () => Buffer.from(block) } as unknown as MsgHdrs };
       sender.publish(to, payload, { ...headers, ...(reply && { reply }) });
@@ -115,7 +115,7 @@ it("no message on a gateway's NATS subscriptions stops it", async () => {
   }
   // These reach the gateways through the watch of the bucket.
   const keys = fc.tuple(fc.constantFrom("", "o.x."), fc.constantFrom(..."qxberuc"), fc.constantFrom(".x", ".x.y.z"));
-  for (const [key, payload] of fc.sample(fc.tuple(keys, garbage), MESSAGES_PER_SUBSCRIPTION))
+  for (const [key, payload] of await fc.sample(fc.tuple(keys, garbage), { numRuns: MESSAGES_PER_SUBSCRIPTION }))
     await sender.request(`$KV.amqp.${key.join("")}`, payload, { timeout: PATIENCE });
   await sender.close();
 

@@ -1,6 +1,8 @@
 // Messages that are stored and then cannot be handed on as they are: what they cost is their own, and no other
 // client's.
+
 import { once } from "node:events";
+import { DEATH_RESERVE_BYTES } from "@amqp/core/ports";
 import type { Message } from "rhea";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
@@ -79,9 +81,9 @@ describe("a dead letter is sent", () => {
     expect((await rejected("full-headers", letters)).body.toString()).toBe("x");
   });
 
-  it("of a message that is as large as NATS takes", async () => {
+  it("of a message that is as large as a client may send", async () => {
     const letters = await declareWithLetters("full-body");
-    const body = Buffer.alloc(8 * 1024 * 1024 - 1_200, "x");
+    const body = Buffer.alloc(8 * 1024 * 1024 - 1_200 - DEATH_RESERVE_BYTES, "x");
     socket.publish(1, { routingKey: "full-body" }, body);
     await socket.expect("basic.ack");
     expect((await rejected("full-body", letters)).body.length).toBe(body.length);

@@ -61,6 +61,16 @@ describe("a user's JWT and its seed", () => {
     expect(await said).toContain("'amqp._.other'");
   });
 
+  it.for(["App\\Event\\Placed", 'a"b'])("get a 403 for the denied routing key %s", async (key) => {
+    const limited = operator.user("limited", { pub: { deny: ["amqp.*.>"] } });
+    const channel = await channelOf(await login(gateway.port, { user: limited.jwt, password: limited.seed }));
+    const refused = new Promise((resolve) => {
+      channel.once("error", resolve);
+      channel.publish("amq.topic", key, Buffer.from("denied"), {}, () => setImmediate(resolve, "no refusal"));
+    });
+    expect(await refused).toMatchObject({ code: 403 });
+  });
+
   it("are refused where the seed is another's, or the JWT is another operator's", async () => {
     const [other, foreign] = [operator.user("other"), makeOperator().user("app")];
     for (const [name, password] of [

@@ -26,9 +26,6 @@ function start(args: readonly string[], key = KEY, dataDir = temporaryFolder("am
   ]);
 }
 
-const warnsOfTopics = ({ lines }: BootedGateway): boolean =>
-  lines.some(({ msg }) => msg.startsWith("a client without a key"));
-
 it.each([
   ["keys", ["--auth", "keys"]],
   ["users", USERS],
@@ -49,14 +46,13 @@ it.each([
     for (const address of ["orders", "/queues/servicebus-topics", { source: { dynamic: true } }])
       await expect(openReceiver(keyless, address)).rejects.toMatchObject({ condition: "amqp:unauthorized-access" });
   }
-  expect(warnsOfTopics(gateway)).toBe(false);
 });
 
 it.each([
-  ["by a grant, a permitted user", [...USERS, "--servicebus-exchanges", "orders,events"], false],
-  ["without logins, with a warning, anybody", [], true],
-])("%s reaches a topic through its exchange", async (_, args, warns) => {
-  const gateway = await start(args);
+  ["a permitted user", USERS],
+  ["without logins, anybody", []],
+])("by a grant, %s reaches a topic through its exchange", async (_, args) => {
+  const gateway = await start([...args, "--servicebus-exchanges", "orders,events"]);
   const channel = await channelOf(await login(gateway.port, { user: "app", password: "secret" }));
   await channel.assertExchange("events", "topic");
   await publish(channel, "events", "a", "text");
@@ -65,7 +61,16 @@ it.each([
       .createReceiver("events", "all")
       .receiveMessages(1),
   ).toHaveLength(1);
-  expect(warnsOfTopics(gateway)).toBe(warns);
+});
+
+it("with keys and without a grant, a keyless client reaches no topic through its exchange", async () => {
+  const channel = await channelOf(await login((await start([])).port, { user: "anybody", password: "anything" }));
+  await channel.assertExchange("events", "topic");
+  const returned: unknown[] = [];
+  channel.on("return", (message) => returned.push(message));
+  channel.publish("events", "a", Buffer.from("forged"), { mandatory: true });
+  await channel.waitForConfirms();
+  expect(returned).toHaveLength(1);
 });
 
 it.each([

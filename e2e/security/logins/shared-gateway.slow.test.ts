@@ -35,7 +35,7 @@ it("keeps the order of messages that two logins requeue, with one lease", async 
   }
   const nats = await connect({ servers: natsServer.env.NATS_URL as string, user: twin.user, pass: twin.password });
   const topology = await Topology.open(await openBucket(nats, { provision: false }), { root: "amqp", lost() {} });
-  expect(topology.replicas().size).toBe(1);
+  expect(topology.gateways().size).toBe(1);
   await topology.close();
   await nats.close();
 });

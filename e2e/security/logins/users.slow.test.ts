@@ -127,11 +127,13 @@ it("stored users keep logins on, and the NATS port closed, until they are gone",
   const dataDir = temporaryFolder("amqp-users");
   await (await bootGateway({ dataDir, args: WITH_EXAMPLE })).stop();
   const anybody = { user: "any", password: "any" };
+  expect(await refusalToBoot({ dataDir })).toContain("the user admin came from AMQP_USER");
+  await (await bootGateway({ dataDir, args: ["--auth", "users"] })).stop();
   for (const args of [["--management-port", "0"], []]) {
     const gateway = await bootGateway({ dataDir, args });
     await expect(login(gateway.port, anybody)).rejects.toThrow("403");
     await expect(connect({ servers: gateway.natsUrl })).rejects.toThrow("Authorization Violation");
-    await login(gateway.port, admin);
+    await expect(login(gateway.port, admin)).rejects.toThrow("403");
     await expect((await channelOf(await login(gateway.port, reader))).deleteQueue("invoices")).rejects.toThrow("403");
     if (args.length > 0) expect(await new Http(managementUrl(gateway)).get("auth")).toEqual({ mode: "users" });
     expect(gateway.lines.map(({ msg }) => msg)).toContainEqual(expect.stringContaining("AMQP_AUTH=none"));

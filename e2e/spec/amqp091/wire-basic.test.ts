@@ -359,7 +359,7 @@ describe("delivery tags", () => {
     publisher.send(1, "confirm.select", { nowait: true });
     for (let each = 1; each <= count; each++)
       publisher.publish(1, { routingKey: queue }, Buffer.alloc(2 ** 20 - 1000, each));
-    for (let stored = 0; stored < count; ) {
+    for (let stored = 0; stored < count;) {
       const { deliveryTag, multiple } = await publisher.expect("basic.ack");
       stored = multiple ? Number(deliveryTag) : stored + 1;
     }

@@ -33,7 +33,7 @@ class RawPeer {
 
   constructor() {
     this.socket.on("error", () => undefined);
-    this.socket.on("data", (chunk) => {
+    this.socket.on("data", (chunk: Buffer) => {
       this.#reader.push(chunk);
       if (!this.#header) this.#header = this.#reader.nextHeader() !== undefined;
       for (let frame = this.#reader.next(); frame !== undefined; frame = this.#reader.next()) {

@@ -71,7 +71,7 @@ it("tells operators why a link was ended", async () => {
     await closed;
     return sender.error;
   };
-  const large = `a message of more than ${hasProfile() ? 17038234 : 8387482} octets`;
+  const large = `a message of more than ${hasProfile() ? 17034138 : 8383386} octets`;
   expect(await endOf(Buffer.alloc(hasProfile() ? 18_000_000 : 9_000_000))).toMatchObject({ description: large });
   expect(await endOf(Buffer.from("x"), Buffer.alloc(37))).toMatchObject({ condition: "amqp:invalid-field" });
   const expected = [

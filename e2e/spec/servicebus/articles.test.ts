@@ -114,7 +114,7 @@ it("a rule manager needs only the right Listen, while rules over HTTP need Manag
 
 describe("a dead letter", () => {
   it("keeps its enqueued time and expiry, does not expire, and cannot be dead-lettered or sent directly", async () => {
-    const { name, sender, receiver } = await open({ defaultMessageTimeToLive: "PT1H" });
+    const { name, sender, receiver } = await open({ defaultMessageTimeToLive: "PT3S" });
     await sender.sendMessages({ body: 1 });
     const message = await receiveOne(receiver);
     await sleep(20);
@@ -122,7 +122,7 @@ describe("a dead letter", () => {
     const dead = client.createReceiver(name, DEAD);
     const times = { enqueuedTimeUtc: message.enqueuedTimeUtc, expiresAtUtc: message.expiresAtUtc };
     expect(await dead.peekMessages(1)).toMatchObject([times]);
-    await admin.updateQueue({ ...(await admin.getQueue(name)), defaultMessageTimeToLive: "PT0.001S" });
+    await sleep(3_000);
     const letter = await receiveOne(dead);
     expect(letter.enqueuedTimeUtc).toEqual(message.enqueuedTimeUtc);
     expect(Object.keys(letter._rawAmqpMessage.messageAnnotations ?? {}).join()).not.toContain("gateway");
@@ -160,11 +160,32 @@ describe("a time to live", () => {
     ]);
   });
 
+  it("that is lowered applies only to later messages, also through a topic", async () => {
+    const [{ name, sender, receiver }, topic] = [await open({}), await openTopic()];
+    const [publisher, subscriber] = [client.createSender(topic), client.createReceiver(topic, "s")];
+    const sendAndLower = async (body: string, defaultMessageTimeToLive: string): Promise<void> => {
+      for (const each of [sender, publisher]) await each.sendMessages({ body });
+      await admin.updateQueue({ ...(await admin.getQueue(name)), defaultMessageTimeToLive });
+      await admin.updateTopic({ ...(await admin.getTopic(topic)), defaultMessageTimeToLive });
+    };
+    await sendAndLower("first", "PT1H");
+    await sendAndLower("second", "PT0.001S");
+    await sendAndLower("expired", "PT0.001S");
+    await expect.poll(() => admin.getQueueRuntimeProperties(name)).toMatchObject({ totalMessageCount: 2 });
+    await expect.poll(() => admin.getSubscriptionRuntimeProperties(topic, "s")).toMatchObject({ totalMessageCount: 2 });
+    for (const each of [receiver, subscriber]) {
+      expect([await receiveOne(each), await receiveOne(each)]).toMatchObject([
+        { body: "first" },
+        { body: "second", timeToLive: 3_600_000 },
+      ]);
+    }
+  });
+
   it("spares a locked message, which can be completed, and takes effect when the message is abandoned", async () => {
     const { name, sender, receiver } = await open({ deadLetteringOnMessageExpiration: true, lockDuration: "PT5M" });
-    await sender.sendMessages([{ body: "completed" }, { body: "abandoned" }]);
+    await sender.sendMessages(["completed", "abandoned"].map((body) => ({ body, timeToLive: 3_000 })));
     const [completed, abandoned] = [await receiveOne(receiver), await receiveOne(receiver)];
-    await admin.updateQueue({ ...(await admin.getQueue(name)), defaultMessageTimeToLive: "PT0.001S" });
+    await sleep(3_000);
     await receiver.completeMessage(completed);
     await receiver.abandonMessage(abandoned);
     expect(await receiver.receiveMessages(1, { maxWaitTimeInMs: 200 })).toEqual([]);

@@ -1,5 +1,6 @@
 // A topic takes what AMQP 0-9-1 publishes to the exchange of its name, on any gateway, and gives it to subscriptions by
 // their rules.
+import { DEATH_RESERVE_BYTES } from "@amqp/core/ports";
 import type { ServiceBusReceivedMessage, ServiceBusReceiverOptions } from "@azure/service-bus";
 import { type ConfirmChannel, connect as dial, type Options } from "amqplib";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
@@ -128,7 +129,7 @@ describe("a confirmed message", () => {
     await one.administration.create("subscription", `${exchange}/Subscriptions/all`, {});
     const channel = await open(one);
     await channel.assertExchange(exchange, "topic");
-    channel.publish(exchange, key, Buffer.alloc(1024 * 1024 - 1_200));
+    channel.publish(exchange, key, Buffer.alloc(1024 * 1024 - 1_200 - DEATH_RESERVE_BYTES));
     await channel.waitForConfirms();
     expect((await received(one, exchange, "all", 1))[0]).toMatchObject({ subject: key });
   });

@@ -90,7 +90,7 @@ describe("a message of the greatest size is dead-lettered", () => {
       for (let times = 0; times < 2; times++) await receiver.abandonMessage(await take(), { p: "x".repeat(50_000) });
     const letters = sdk.createReceiver(queue, { subQueueType: "deadLetter" });
     const [letter] = await letters.receiveMessages(1, { maxWaitTimeInMs: 60_000 });
-    expect(letter?.deadLetterReason).toMatch(queue === "reasons" ? /^r{80}$/ : "MaxDeliveryCountExceeded");
+    expect(letter?.deadLetterReason).toMatch(queue === "reasons" ? /^r{125}…$/ : "MaxDeliveryCountExceeded");
   });
 });
 

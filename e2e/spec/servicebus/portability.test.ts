@@ -200,12 +200,12 @@ describe("a dead letter", () => {
   });
 
   it("is made of an expired deferred message when a client asks for it", async () => {
-    const queue = await admin.createQueue("late", { deadLetteringOnMessageExpiration: true });
-    await client.createSender("late").sendMessages({ body: 1 });
+    await admin.createQueue("late", { deadLetteringOnMessageExpiration: true });
+    await client.createSender("late").sendMessages({ body: 1, timeToLive: 3_000 });
     const receiver = client.createReceiver("late");
     const message = await receiveOne(receiver);
     await receiver.deferMessage(message);
-    await admin.updateQueue({ ...queue, defaultMessageTimeToLive: "PT0.001S" });
+    await sleep(3_000);
     await expect(receiver.receiveDeferredMessages(message.sequenceNumber ?? [])).rejects.toMatchObject({
       code: "MessageNotFound",
     });

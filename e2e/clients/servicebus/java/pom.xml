@@ -8,7 +8,7 @@
     <dependency>
       <groupId>com.azure</groupId>
       <artifactId>azure-messaging-servicebus</artifactId>
-      <version>7.17.19</version>
+      <version>7.17.20</version>
     </dependency>
     <dependency>
       <groupId>com.microsoft.azure</groupId>

@@ -2,7 +2,7 @@
 
 import sys
 
-from azure.servicebus import NEXT_AVAILABLE_SESSION, ServiceBusClient
+from azure.servicebus import NEXT_AVAILABLE_SESSION, ServiceBusClient, ServiceBusMessage
 
 for line in sys.stdin:
     step, _, argument = line.strip().partition(" ")
@@ -13,6 +13,12 @@ for line in sys.stdin:
             receiver = client.get_queue_receiver(argument)
         elif step == "accept":
             receiver = client.get_queue_receiver(argument, session_id=NEXT_AVAILABLE_SESSION)
+        elif step == "open-sender":
+            sender = client.get_queue_sender(argument).__enter__()
+        elif step == "send":
+            sender.send_messages(ServiceBusMessage("result"))
+        elif step == "close":
+            receiver.close()
         elif step == "receive":
             (message,) = receiver.receive_messages()
         elif step == "complete":

@@ -30,7 +30,7 @@ export async function publisher10(world: World, random: Random, name: string, pe
     }
     const link = client.link as Sender;
     const lasts = now() + random.integer(3_000, 30_000);
-    for (let place = 0; client.isOpen && now() < lasts && !world.isStopping; ) {
+    for (let place = 0; client.isOpen && now() < lasts && !world.isStopping;) {
       const batch = random.integer(1, 20);
       for (let left = batch; left > 0 && link.credit > 0; left--) {
         const exchange = random.chance(0.25) ? "" : random.pick(Object.keys(EXCHANGES));

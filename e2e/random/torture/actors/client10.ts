@@ -43,7 +43,7 @@ export class Client10 {
     this.#socket = connect(port, "127.0.0.1");
     this.#socket.on("error", () => undefined);
     this.#socket.on("close", () => this.#over(false));
-    this.#socket.on("data", (chunk) => {
+    this.#socket.on("data", (chunk: Buffer) => {
       this.#engine.feed(chunk);
       this.#turn();
     });

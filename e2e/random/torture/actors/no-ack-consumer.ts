@@ -25,7 +25,7 @@ export async function noAckConsumer(world: World, random: Random, name: string):
     }
     const begun = await consuming.begin(peer, 0);
     if (begun.kind === "ok") {
-      for (const end = now() + random.integer(500, 30_000); !world.isStopping && consuming.isOpen && now() < end; ) {
+      for (const end = now() + random.integer(500, 30_000); !world.isStopping && consuming.isOpen && now() < end;) {
         await world.pause(random.integer(0, SYNC));
         if (!(await consuming.makeSure())) break;
       }

@@ -134,7 +134,7 @@ async function watch(world: World, random: Random, ownership: Ownership): Promis
   const { ownerships } = world.history;
   const later = ownerships.length;
   const isTaken = (): boolean => ownerships.slice(later).some((each) => each.queue === queue);
-  for (const end = now() + WATCHED; now() < end && !isTaken(); ) {
+  for (const end = now() + WATCHED; now() < end && !isTaken();) {
     const peer = await world.connect(random, {});
     if (peer === undefined) return;
     await peer.ask(1, "channel.open", {});

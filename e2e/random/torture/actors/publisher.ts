@@ -25,7 +25,7 @@ export async function publisher(world: World, random: Random, name: string, perS
       isOpen = false;
       if (code !== 404) world.complain(`a publisher's channel was closed: ${text}`);
     };
-    for (let place = 0; peer.isOpen && isOpen && now() < lasts && !world.isStopping; ) {
+    for (let place = 0; peer.isOpen && isOpen && now() < lasts && !world.isStopping;) {
       const batch = random.integer(1, 20);
       for (let left = batch; left > 0 && peer.isOpen; left--) {
         publishOne(peer, random, { id: `${name}-${total++}`, channel: `${name}/${life}`, place: ++place });

@@ -19,7 +19,7 @@ export async function replyClient(world: World, random: Random, stop: AbortSigna
     while (answer.kind === "ok" && !stop.aborted) {
       const queues: string[] = [];
       const end = (Math.round(now() / CYCLE_MS) + 1) * CYCLE_MS;
-      for (const began = now(); now() < began + DECLARE_MS && answer.kind === "ok"; ) {
+      for (const began = now(); now() < began + DECLARE_MS && answer.kind === "ok";) {
         answer = await peer.ask(1, "queue.declare", { exclusive: true });
         if (answer.kind === "ok") queues.push(String(answer.fields.queue));
       }

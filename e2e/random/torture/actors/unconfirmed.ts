@@ -23,7 +23,7 @@ export class UnconfirmedPublisher {
   }
 
   async run(): Promise<void> {
-    for (let sent = 0; !this.#world.isStopping; ) {
+    for (let sent = 0; !this.#world.isStopping;) {
       const openedAt = now();
       const peer = await this.#connect();
       while (peer?.isOpen === true && !this.#world.isStopping) {

@@ -80,7 +80,7 @@ async function torture(): Promise<void> {
   const stop = new AbortController();
   const running = Promise.all(loads.map((load) => load.run(accessTo(site), rate / loads.length, stop.signal)));
   let backedUp: readonly (readonly string[])[] = [];
-  for (const end = now() + seconds * 1_000; now() < end; ) {
+  for (const end = now() + seconds * 1_000; now() < end;) {
     for (const index of site.gateways.keys())
       await step(`restart gateway ${index + 1}`, () => restartGateway(site, index));
     for (const index of site.servers.keys()) await step(`restart server ${index + 1}`, () => site.restartServer(index));

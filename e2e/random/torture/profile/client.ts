@@ -244,7 +244,7 @@ export class Client {
   }
 
   async #getAll(queue: string, deadline: number): Promise<void> {
-    for (let isEmpty = false; !isEmpty && performance.now() < deadline; ) {
+    for (let isEmpty = false; !isEmpty && performance.now() < deadline;) {
       await this.attempt(async ({ channel }) => {
         const message = await channel.get(this.fullName(queue));
         if (message === false) isEmpty = true;

@@ -44,7 +44,7 @@ export async function autoDelete(client: Client, random: Random): Promise<void> 
   );
   if (!isDeclared || !(await subscribeBriefly(client, random))) return;
   let isGone = false;
-  for (const deadline = performance.now() + PATIENCE / 2; !isGone && performance.now() < deadline; ) {
+  for (const deadline = performance.now() + PATIENCE / 2; !isGone && performance.now() < deadline;) {
     await client.attempt(async ({ connection }) => {
       const channel = (await connection.createChannel()).on("error", () => undefined);
       isGone = await channel.checkQueue(queue).then(

@@ -226,7 +226,7 @@ async function completeLate(...what: Parameters<typeof complete>): Promise<void>
 export async function drain(client: ServiceBusClient, place: Place, end: number, name: string): Promise<void> {
   const { gateway, ledger } = place;
   const receiver = client.createReceiver(name, NO_RENEWAL);
-  for (let isEmpty = false; (!isEmpty || ledger.owed.some(({ queue }) => queue === undefined)) && Date.now() < end; ) {
+  for (let isEmpty = false; (!isEmpty || ledger.owed.some(({ queue }) => queue === undefined)) && Date.now() < end;) {
     // Longer than a lock of a killed gateway lasts.
     const messages = await receiver.receiveMessages(10, { maxWaitTimeInMs: 10_000 });
     isEmpty = messages.length === 0;

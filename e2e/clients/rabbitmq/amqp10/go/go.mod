@@ -1,6 +1,6 @@
 module scenario
 
-go 1.23.0
+go 1.27
 
 require (
 	github.com/Azure/go-amqp v1.5.0
