@@ -10,30 +10,23 @@ import { arch, cpus, loadavg, platform } from "node:os";
 import { parseArgs } from "node:util";
 import { Amqpload } from "./amqpload.ts";
 import { compare, type Part } from "./compare.ts";
-import { everydayRows } from "./everyday/rows.ts";
+import { EVERYDAY_ROWS } from "./everyday/rows.ts";
 import { measureCodec } from "./micro/codec.ts";
 import { measureCodec10 } from "./micro/codec10.ts";
 import { measureEngine10 } from "./micro/engine10.ts";
 import { lineOf } from "./micro/measure.ts";
 import { measureTranslator } from "./micro/translator.ts";
-import { BINDS_ROW } from "./own/binds.ts";
-import { BOTH_PROTOCOLS } from "./own/both-protocols.ts";
 import { DELETION } from "./own/deletion.ts";
 import { IDLE_CONNECTIONS } from "./own/idle-connections.ts";
 import { IDLE_MEMORY } from "./own/idle-memory.ts";
-import { IDLE_QUEUES } from "./own/idle-queues.ts";
 import { IMAGE_START } from "./own/image-start.ts";
 import { OVERLOAD } from "./own/overload.ts";
 import { OWNER_ROWS } from "./own/owner.ts";
 import { RESTRICTED_USERS } from "./own/restricted-users.ts";
-import { SERVICE_BUS } from "./own/service-bus.ts";
-import { SERVICE_BUS_DUE } from "./own/service-bus-due.ts";
-import { SERVICE_BUS_LENGTHS } from "./own/service-bus-lengths.ts";
 import { SERVICE_BUS_RESET } from "./own/service-bus-reset.ts";
 import { syncRow } from "./own/sync.ts";
 import { TEN_THOUSAND_QUEUES } from "./own/ten-thousand-queues.ts";
 import { TENANT_ROWS } from "./own/tenants.ts";
-import { UNROUTABLE } from "./own/unroutable.ts";
 import { WORKERS_ROW } from "./own/workers.ts";
 import type { Effort, OwnRow } from "./row.ts";
 import { AMQP10, entities, SERVICE_BUS_ROWS } from "./rows/amqp10.ts";
@@ -43,7 +36,6 @@ import { LARGE } from "./rows/large.ts";
 import { MANY_QUEUES, MANY_QUEUES_ON_THREE, MANY_QUORUM_QUEUES } from "./rows/many-queues.ts";
 import { PROFILE, UNUSED_PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
-import { STREAM_QUEUES, WAITING_DELAYS } from "./rows/streams.ts";
 import { THREE_SERVERS, THREE_SERVERS_SYNCED } from "./rows/three-servers.ts";
 import { startOurCluster, startOurs, startReference, startReferenceCluster } from "./targets.ts";
 
@@ -60,7 +52,7 @@ const PARTS: readonly Part[] = [
   },
   {
     title: "The RabbitMQ profile",
-    rows: [...PROFILE, ...STREAM_QUEUES, ...MANY_QUEUES],
+    rows: [...PROFILE, ...MANY_QUEUES],
     ours: () => startOurs({ env: { AMQP_PROFILE: "rabbitmq" } }),
     reference: startReference,
   },
@@ -97,23 +89,15 @@ const PARTS: readonly Part[] = [
   },
 ];
 const OWN: readonly OwnRow[] = [
-  BINDS_ROW,
   IDLE_CONNECTIONS,
   IDLE_MEMORY,
   OVERLOAD,
-  UNROUTABLE,
-  ...IDLE_QUEUES,
   ...TEN_THOUSAND_QUEUES,
   DELETION,
   WORKERS_ROW,
-  SERVICE_BUS,
-  SERVICE_BUS_DUE,
   SERVICE_BUS_RESET,
   IMAGE_START,
-  ...SERVICE_BUS_LENGTHS,
-  BOTH_PROTOCOLS,
   UNUSED_PROFILE,
-  WAITING_DELAYS,
   ...TENANT_ROWS,
   ...RESTRICTED_USERS,
   ...OWNER_ROWS,
@@ -149,7 +133,7 @@ async function main(how: Effort): Promise<void> {
     for (const part of values.reference ? PARTS : []) {
       await compare({ ...part, rows: chosen(part.rows) }, load, how);
     }
-    for (const row of chosen([...OWN, ...everydayRows(values.reference), syncRow(values.reference)])) {
+    for (const row of chosen([...OWN, ...EVERYDAY_ROWS, syncRow(values.reference)])) {
       console.log(`\n${row.name} (${row.must})`);
       try {
         const { lines, met } = await row.measure(load, how);

@@ -48,7 +48,7 @@ async function measureRetryLoops(): Promise<void> {
   await sleep(WARM_UP_MS);
   const [rejectionsBefore, cpuBefore, end] = [rejections, cpuSeconds(pids()), sleep(seconds * 1_000, "over")];
   let longest = 0;
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     const before = rejections;
     publisher.sendToQueue("quiet", Buffer.alloc(16));
     isOver = (await Promise.race([end, publisher.waitForConfirms()])) === "over";

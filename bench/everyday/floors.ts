@@ -26,15 +26,10 @@ class Floor {
     return this.nats.request(`floor.${queue}`, body, { timeout: 10_000 });
   }
 
-  consumer(name: string, ...bound: string[]): Promise<Msg> {
-    const config = { durable_name: name, ack_policy: "explicit", filter_subjects: [`floor.${name}`, ...bound] };
-    return this.api(`CONSUMER.CREATE.FLOOR.${name}`, { stream_name: "FLOOR", config });
-  }
-
-  /** Creates a queue with so many messages; returns the function that pulls one. */
-  async queue(name: string, messages = 0): Promise<() => Promise<Msg>> {
-    await this.consumer(name);
-    await Promise.all(Array.from({ length: messages }, () => this.store(name)));
+  /** Creates a queue, and returns the function that pulls one message. */
+  async queue(name: string): Promise<() => Promise<Msg>> {
+    const config = { durable_name: name, ack_policy: "explicit", filter_subjects: [`floor.${name}`] };
+    await this.api(`CONSUMER.CREATE.FLOOR.${name}`, { stream_name: "FLOOR", config });
     const reply = createInbox();
     let arrived = (_: Msg): void => undefined;
     this.nats.subscribe(reply, { callback: (_, message) => arrived(message) });
@@ -54,21 +49,9 @@ class Floor {
 /** The NATS requests between one request of the client and its answer. */
 type Step = () => Promise<unknown>;
 /** Prepares, and resolves to the steps of one operation. */
-type Preparation = (floor: Floor, count: number) => Promise<readonly Step[]>;
-
-const ackAndPull: Preparation = async (floor, count) => {
-  const pull = await floor.queue("q", count);
-  let held: Msg | undefined;
-  const next = async (): Promise<void> => {
-    held?.respond("+ACK");
-    held = await pull();
-  };
-  return [next];
-};
+type Preparation = (floor: Floor) => Promise<readonly Step[]>;
 
 export const FLOORS = {
-  worker: ackAndPull,
-  get: ackAndPull,
   async rpc(floor) {
     const pulls = { requests: await floor.queue("requests"), replies: await floor.queue("replies") };
     let held: Msg | undefined;
@@ -88,46 +71,19 @@ export const FLOORS = {
   },
   getEmpty: async (floor) => [() => floor.api("STREAM.MSG.GET.FLOOR", { seq: 1, next_by_subj: "floor.q" })],
   redeclare: (floor) => floor.queue("q").then(() => [() => floor.store("q").then(() => floor.count())]),
-  passive: (floor, count) => floor.queue("q", count).then(() => [() => floor.count()]),
-  subscription: async (floor) => [
-    () => floor.consumer("q").then(() => floor.store("record")),
-    async () => {
-      // The binding's record needs the stream's end.
-      await floor.consumer("q", "floor.bound.*");
-      await floor.api("STREAM.INFO.FLOOR");
-      await floor.store("record");
-    },
-    async () => undefined,
-    async () => {
-      await floor.count();
-      await Promise.all([floor.store("record"), floor.store("record")]);
-      await floor.api("CONSUMER.DELETE.FLOOR.q");
-    },
-  ],
 } as const satisfies Partial<Record<keyof typeof PATTERNS | "large", Preparation>>;
 
 export async function withFloor(
   prepare: Preparation,
   port: number,
-  count: number,
   use: (steps: readonly Step[]) => Promise<void>,
 ): Promise<void> {
   const floor = new Floor(await connect({ port, noAsyncTraces: true }));
   const created = await floor.api("STREAM.CREATE.FLOOR", { name: "FLOOR", subjects: ["floor.>"] });
   if ("error" in created.json<object>()) throw new Error(created.string());
-  await use(await prepare(floor, count));
+  await use(await prepare(floor));
   await floor.api("STREAM.DELETE.FLOOR");
   await floor.nats.close();
-}
-
-export async function runFloor(key: keyof typeof FLOORS, port: number, count: number, meter: Meter): Promise<void> {
-  await withFloor(FLOORS[key], port, count, (steps) =>
-    meter(
-      repeated(count, async () => {
-        for (const step of steps) await step();
-      }),
-    ),
-  );
 }
 
 /** Starts relay.ts, and resolves to its port. */
@@ -139,20 +95,23 @@ export async function startRelay(): Promise<{ readonly port: number; stop(): Pro
   return { port: Number(`${line}`), stop: () => endProcess(child, "SIGTERM") };
 }
 
-/** As {@link runFloor}, for a client that asks the relay for each step. */
+/** Times a client that asks the relay for each step of a pattern. */
 export async function runRelayed(
   relayPort: number,
-  ...[key, port, count, meter]: Parameters<typeof runFloor>
+  key: keyof typeof FLOORS,
+  port: number,
+  count: number,
+  meter: Meter,
 ): Promise<void> {
   const socket = createConnection({ port: relayPort, host: "127.0.0.1", noDelay: true });
   let answered = (_: Buffer): void => undefined;
-  socket.on("data", (answer) => answered(answer));
+  socket.on("data", (answer: Buffer) => answered(answer));
   const ask = (request: string): Promise<Buffer> =>
     new Promise((resolve) => {
       answered = resolve;
       socket.write(request);
     });
-  const [steps = 0] = await ask(JSON.stringify({ key, port, count }));
+  const [steps = 0] = await ask(JSON.stringify({ key, port }));
   await meter(repeated(count * steps, () => ask(".")));
   await once(socket.end(), "close");
 }

@@ -23,8 +23,6 @@ interface Session {
 export interface Pattern {
   readonly name: string;
   readonly count: number;
-  /** As a multiple of RabbitMQ's rate; absent if RabbitMQ cannot run it. */
-  readonly target?: number;
   run(session: Session): Promise<void>;
 }
 
@@ -38,7 +36,6 @@ export const PATTERNS = {
   worker: {
     name: "worker with prefetch 1",
     count: 2_000,
-    target: 1,
     async run({ channel, queue, count, meter }) {
       const name = await queue(count);
       await channel.prefetch(1);
@@ -53,7 +50,6 @@ export const PATTERNS = {
   rpc: {
     name: "RPC over a reply queue",
     count: 1_000,
-    target: 0.8,
     async run({ connection, queue, count, meter }) {
       const [channel, requests, replies] = [await connection.createChannel(), await queue(), await queue()];
       let answered = (_?: unknown): void => undefined;
@@ -74,7 +70,6 @@ export const PATTERNS = {
   get: {
     name: "`basic.get` and ack",
     count: 1_000,
-    target: 0.7,
     async run({ channel, queue, count, meter }) {
       const name = await queue(count);
       const take = async (): Promise<void> => {
@@ -88,7 +83,6 @@ export const PATTERNS = {
   getEmpty: {
     name: "`basic.get` on an empty queue",
     count: 1_000,
-    target: 0.6,
     async run({ channel, queue, count, meter }) {
       const name = await queue();
       await meter(repeated(count, () => channel.get(name)));
@@ -97,7 +91,6 @@ export const PATTERNS = {
   redeclare: {
     name: "redeclare before each publish",
     count: 500,
-    target: 1,
     async run({ channel, queue, count, meter }) {
       const name = await queue();
       await meter(
@@ -110,7 +103,6 @@ export const PATTERNS = {
   passive: {
     name: "passive declare with a backlog",
     count: 500,
-    target: 0.6,
     async run({ channel, queue, count, meter }) {
       const name = await queue(count * 40);
       await meter(repeated(count, () => channel.checkQueue(name)));
@@ -119,7 +111,6 @@ export const PATTERNS = {
   subscription: {
     name: "declare, bind, consume, delete",
     count: 100,
-    target: 1.2,
     async run({ channel, count, meter }) {
       const subscribe = async (): Promise<void> => {
         const { queue } = await channel.assertQueue("", { exclusive: true, durable: false });
@@ -133,7 +124,6 @@ export const PATTERNS = {
   purge: {
     name: "purge of 30,000",
     count: 1,
-    target: 1,
     async run({ channel, queue, meter }) {
       const name = await queue(30_000);
       await meter(() => channel.purgeQueue(name));

@@ -8,8 +8,8 @@ const ANSWER: Buffer = Buffer.of(0);
 
 async function serve(client: Socket): Promise<void> {
   const [greeting] = await once(client, "data");
-  const { key, port, count } = JSON.parse(`${greeting}`) as { key: keyof typeof FLOORS; port: number; count: number };
-  await withFloor(FLOORS[key], port, count, async (steps) => {
+  const { key, port } = JSON.parse(`${greeting}`) as { key: keyof typeof FLOORS; port: number };
+  await withFloor(FLOORS[key], port, async (steps) => {
     let next = 0;
     client.on("data", () => void steps[next++ % steps.length]?.().then(() => client.write(ANSWER)));
     client.write(Buffer.of(steps.length));

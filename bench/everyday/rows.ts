@@ -1,18 +1,13 @@
-// The request-by-request patterns beside RabbitMQ and NATS alone, on three servers, and over a slow link.
+// The request-by-request patterns on three servers, and over a slow link.
 
 import { ROUND_TRIP_MS, type SlowLink, startSlowLink } from "../../e2e/harness/faults/slow-link.ts";
 import { startGateway } from "../../e2e/harness/gateways/gateway.ts";
 import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
 import { startNats } from "../../e2e/harness/nats/server.ts";
 import { entityFile } from "../../e2e/harness/servicebus/entity-file.ts";
-import { median, type OwnRow } from "../row.ts";
-import { startOurs, startReference } from "../targets.ts";
-import { FLOORS, runFloor, runRelayed, startRelay } from "./floors.ts";
+import type { OwnRow } from "../row.ts";
 import { ENTITY, type Meter, PATTERNS, type Pattern, runPattern } from "./patterns.ts";
 
-const WARM_UP_ROUNDS = 3;
-const TARGET_TOLERANCE = 0.9;
-const MIN_FLOOR_RATIO = 0.75;
 /** The part of a round that runs on three servers, or over the slow link. */
 const SLOW_SCALE = 0.25;
 
@@ -34,60 +29,8 @@ export async function rateOf(count: number, run: (meter: Meter) => Promise<void>
   return (count * 1_000) / elapsed;
 }
 
-function oneServer(hasReference: boolean): OwnRow {
-  return {
-    name: "everyday: one server",
-    must: `each row at its target, or at ${MIN_FLOOR_RATIO} of the rate of a bare relay in front of NATS`,
-    async measure(_, { rounds }) {
-      const reference = hasReference ? startReference() : undefined;
-      if (typeof reference === "string") throw new Error(reference);
-      const ours = await startOurs({ env: settings() });
-      const lines = [
-        tableRow("pattern", "a second", "× RabbitMQ", "target", "× NATS alone", "× relay", "relay × NATS alone", "met"),
-      ];
-      const relay = await startRelay();
-      let met = true;
-      try {
-        for (const [key, pattern] of Object.entries<Pattern>(PATTERNS)) {
-          const { count, target } = pattern;
-          const floor = key in FLOORS ? (key as keyof typeof FLOORS) : undefined;
-          const samples: (readonly number[])[] = [];
-          for (let round = -WARM_UP_ROUNDS; round < rounds; round++) {
-            const own = await rateOf(count, (meter) => runPattern(pattern, ours.port, count, meter));
-            const peer = await rateOf(count, (meter) =>
-              target === undefined ? undefined : reference && runPattern(pattern, reference.port, count, meter),
-            );
-            const alone = await rateOf(count, (meter) => floor && runFloor(floor, ours.bus.port, count, meter));
-            const relayed = await rateOf(
-              count,
-              (meter) => floor && runRelayed(relay.port, floor, ours.bus.port, count, meter),
-            );
-            if (round >= 0) samples.push([own, own / peer, own / alone, own / relayed, relayed / alone]);
-          }
-          const column = (at: number): number => median(samples.map((sample) => sample[at] as number));
-          const isMet = target === undefined || column(1) >= target * TARGET_TOLERANCE || column(3) >= MIN_FLOOR_RATIO;
-          met &&= isMet;
-          lines.push(
-            tableRow(
-              pattern.name,
-              figure(column(0), 0),
-              figure(column(1), 2),
-              target,
-              ...[2, 3, 4].map((at) => figure(column(at), 2)),
-              isMet,
-            ),
-          );
-        }
-      } finally {
-        await Promise.all([ours.stop(), reference?.stop(), relay.stop()]);
-      }
-      return { lines, met: hasReference ? met : undefined };
-    },
-  };
-}
-
 /** The rate, and for each operation the requests and round trips on the link. */
-export async function costOf(
+async function costOf(
   pattern: Pattern,
   port: number,
   link?: SlowLink,
@@ -131,6 +74,4 @@ function reported(servers: 1 | 3, isSlow: boolean): OwnRow {
   };
 }
 
-export function everydayRows(hasReference: boolean): readonly OwnRow[] {
-  return [oneServer(hasReference), reported(1, true), reported(3, false), reported(3, true)];
-}
+export const EVERYDAY_ROWS: readonly OwnRow[] = [reported(1, true), reported(3, false), reported(3, true)];

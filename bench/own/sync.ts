@@ -31,7 +31,7 @@ export function syncRow(withReference: boolean): OwnRow {
         for (const { window, messages, target: wanted } of LOADS) {
           const call = `-m pub -y quorum -d -w ${window} -s 1024 -n ${Math.round(messages * scale)}`;
           for (const target of window === LOADS[0].window ? targets : []) {
-            for (const end = performance.now() + warmUpMs; performance.now() < end; ) await load.run(call, target);
+            for (const end = performance.now() + warmUpMs; performance.now() < end;) await load.run(call, target);
           }
           const rates: [number[], number[], number[], number[]] = [[], [], [], []];
           for (let round = 0; round < rounds; round++) {

@@ -3,7 +3,7 @@ import { rejects } from "node:assert";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import rhea, { type Connection, type Delivery, type EventContext } from "rhea";
-import { putToken } from "../own/service-bus.ts";
+import { tokenFor } from "../../e2e/harness/servicebus/entity-file.ts";
 import { type Stage, waitUntil } from "./stage.ts";
 
 export const ENTITY = "entity";
@@ -116,6 +116,19 @@ export async function definitions(stage: Stage, count: number): Promise<void> {
   await stage.row("check the bindings of a definitions file", () =>
     rejects(stage.http("POST", "/api/definitions", file), /no exchange missing/),
   );
+}
+
+async function putToken(connection: Connection, port: number): Promise<void> {
+  const { audience: name, token: body } = tokenFor(port);
+  let status: unknown;
+  connection.open_receiver("$cbs").on("message", ({ message }: EventContext) => {
+    status = message?.application_properties?.["status-code"];
+  });
+  const sender = connection.open_sender("$cbs");
+  await once(sender, "sendable");
+  const application_properties = { operation: "put-token", type: "servicebus.windows.net:sastoken", name };
+  sender.send({ body, application_properties });
+  await waitUntil(() => status === 202);
 }
 
 export async function servicebus(stage: Stage, count: number): Promise<void> {

@@ -70,10 +70,10 @@ async function withQueues<T>(target: Target, count: number, work: () => Promise<
 }
 
 /** Sends to new queues, and receives all of it. */
-export async function sendAndReceive(
+async function sendAndReceive(
   target: Target,
   load: ProtonLoad,
-  frontEnd: FrontEnd = "AMQP 1.0",
+  frontEnd: FrontEnd,
 ): Promise<{ readonly sent: Sample; readonly received: Sample }> {
   const { to, from, token } = wayOf(target, frontEnd);
   const one = (what: "send" | "receive", address: string) =>

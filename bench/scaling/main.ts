@@ -87,7 +87,7 @@ async function storage(gateway: Gateway, total: number): Promise<void> {
   const surplus: number[] = [];
   const began = performance.now();
   const send = async (): Promise<void> => {
-    for (let sent = 0; sent < total; ) {
+    for (let sent = 0; sent < total;) {
       await publish(channel, Math.min(MESSAGES_PER_SECOND / 10, total - sent), () => orderKey(sent++));
       surplus.push((await streams.info("AMQP")).state.messages - Math.ceil(sent / 100));
       await sleep(Math.max(0, began + (sent / MESSAGES_PER_SECOND) * 1_000 - performance.now()));

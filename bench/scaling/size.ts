@@ -66,7 +66,7 @@ const ROWS: Record<string, () => Promise<string>> = {
     await victim.gateway.crash();
     const hasLease = async (): Promise<boolean> => {
       const query = JSON.stringify({
-        last_by_subj: `$KV.amqp.r.${victim.gateway.lines.find(({ replica }) => replica)?.replica}`,
+        last_by_subj: `$KV.amqp.r.${victim.gateway.lines.find(({ gateway }) => gateway)?.gateway}`,
       });
       const answer = await cluster.ask<{ message: { data?: string } }>("STREAM.MSG.GET.KV_amqp", query);
       return answer === undefined || answer.message.data !== undefined;
