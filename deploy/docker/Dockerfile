@@ -6,12 +6,12 @@
 
 FROM nats:2.15.4 AS nats
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-trixie-slim AS build
 WORKDIR /opt/amqp
 COPY . .
-RUN npm install --global "$(node -p 'require("./package.json").packageManager')" && sh deploy/docker/build.sh
+RUN npm install --global --allow-scripts=pnpm "$(node -p 'require("./package.json").packageManager')" && sh deploy/docker/build.sh
 
-FROM node:24-bookworm-slim AS gateway
+FROM node:26-trixie-slim AS gateway
 COPY --from=nats /nats-server /usr/local/bin/nats-server
 COPY --from=build /opt/amqp /opt/amqp
 COPY deploy/docker/docker-entrypoint.sh /usr/local/bin/

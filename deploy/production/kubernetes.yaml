@@ -68,7 +68,7 @@ spec:
         app.kubernetes.io/instance: amqp
         app.kubernetes.io/name: nats
       annotations:
-        checksum/config: 7d0d221cfb954efd233863ee6c38e8e055a84a8f756378b71560a67d89c847a2
+        checksum/config: d62e7a7ed8365b8c6f31a067176830e59731ec2a8a851449ac4f9160e70cfbc4
     spec:
       automountServiceAccountToken: false
       # A service named amqp or nats would set variables that look like settings.
@@ -176,6 +176,7 @@ spec:
     matchLabels: { app.kubernetes.io/name: amqp-gateway }
   # A new gateway is ready before an old one stops.
   strategy:
+    type: RollingUpdate
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   template:
     metadata:
@@ -183,7 +184,8 @@ spec:
         app.kubernetes.io/instance: amqp
         app.kubernetes.io/name: amqp-gateway
       annotations:
-        checksum/config: fb00927f0c22b7cc63742be4c8bb95400abe3e39590ea58ab6e1379cec0fd8d2
+        amqp-format: "12"
+        checksum/config: 806d166f521bee9da5cd358159372891e8fe6f853113940749db7edc4cd27e22
         prometheus.io/port: "15692"
         prometheus.io/scrape: "true"
     spec:

@@ -39,6 +39,14 @@ groups:
           summary: "Distinct keys in {{ $labels.stream }} are filling the memory of NATS"
           description: "Consume the messages of the exchange that amqp-gateway status names, or give the broker more memory."
 
+      - alert: AmqpOtherVersion
+        expr: max by (job, namespace) (amqp_trouble{kind="other-version"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A gateway of another version is still connected"
+          description: "Stop the process that amqp-gateway status names."
+
       - alert: AmqpSingleCopy
         expr: max by (job, namespace) (amqp_trouble{kind="single-copy"})
         for: 2m
@@ -225,7 +233,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.outlet `Outlets` }}: a NATS application misses messages"
-          description: "A consumer or exchange is missing, or a gateway runs an earlier release. amqp-gateway status says which."
+          description: "A consumer or an exchange is missing. amqp-gateway status says which."
 
       - alert: AmqpRepublishRefused
         expr: max by (job, namespace, stream) (amqp_trouble{kind="republish-refused"})
@@ -234,6 +242,14 @@ groups:
         annotations:
           summary: "The stream {{ $labels.stream }} republishes into another stream, which refuses some copies"
           description: "Remove the republish setting, and give the other stream an outlet as its source."
+
+      - alert: AmqpStreamHasSources
+        expr: max by (job, namespace, stream) (amqp_trouble{kind="stream-has-sources"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The stream {{ $labels.stream }} has sources, and drops their messages with equal ids"
+          description: "Replace each source by a shovel with src-stream."
 
       - alert: AmqpCertificateExpiring
         expr: max by (job, namespace, instance, file) (amqp_trouble{kind="certificate-expiring"})

@@ -8,6 +8,7 @@ auth = "users"
 definitions = "{{ if .Values.definitions }}definitions{{ else }}secrets/definitions.json{{ end }}"
 {{- if eq .Values.mode "cluster" }}
 stream-replicas = 3
+sync = "always" # as in nats.conf
 max-replicated-queues = 1000 # for NATS servers with one core each
 {{- else if eq .Values.mode "external" }}
 stream-replicas = {{ .Values.externalNats.streamReplicas }}

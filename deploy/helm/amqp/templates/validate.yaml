@@ -15,6 +15,9 @@
 {{- if and (eq $mode "external") (not .Values.externalNats.urls) }}
 {{- fail "the mode external needs externalNats.urls" }}
 {{- end }}
+{{- if and (eq $mode "external") (not (or .Values.gateway.env.AMQP_SYNC .Values.gateway.envFrom)) }}
+{{- fail "the mode external needs gateway.env.AMQP_SYNC: always if the NATS servers have sync_interval: always, or interval to accept that a power cut loses confirmed messages" }}
+{{- end }}
 {{- if and (ne $mode "external") (or .Values.externalNats.urls .Values.externalNats.secretKeys) }}
 {{- fail "externalNats needs mode=external" }}
 {{- end }}
