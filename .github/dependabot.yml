@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directories: ["/", "/tools/toolchain"]
+    directories: ["/", "/tools/node", "/tools/toolchain"]
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
     groups:

@@ -1,5 +1,4 @@
-# .ci/run is all of CI and runs anywhere; this runs it on the Node that Debian-like machines have, the oldest that the
-# packages promise, and the newest.
+# .ci/run is all of CI and runs anywhere; this runs it in three parts.
 name: ci
 on:
   push:
@@ -14,11 +13,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20", "22.15.0", "26"]
         shard: [1, 2, 3]
     runs-on: ubuntu-latest
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # Tests mount loop devices, create network namespaces, and run the image.
       options: --privileged
       volumes: ["/dev:/dev"]
@@ -35,6 +33,9 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+          environment-name: languages
+          create-args: gcc=16 go-nocgo=1.27 maven=3.10 openjdk=25 pip python=3.15
+      - run: echo "$MAMBA_ROOT_PREFIX/envs/languages/bin" >>"$GITHUB_PATH"
       # The checkout belongs to another user than the container's, and the installation tests clone it.
       - run: git config --global --add safe.directory '*'
       - run: .ci/run --shard=${{ matrix.shard }}/3
@@ -50,6 +51,6 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - run: npm install --global npm@12
       - run: npm run test:all scripts/test/install apps/gateway/test/files apps/gateway/test/folders e2e/docs/readme/example

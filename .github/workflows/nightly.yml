@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 240
     # .ci/clients needs Debian, and power cuts mount a disk image.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged
       volumes: ["/dev:/dev"]
     env:
@@ -24,6 +24,9 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+          environment-name: languages
+          create-args: gcc=16 go-nocgo=1.27 maven=3.10 openjdk=25 pip python=3.15
+      - run: echo "$MAMBA_ROOT_PREFIX/envs/languages/bin" >>"$GITHUB_PATH"
       - run: git config --global --add safe.directory '*'
       - run: bash .ci/clients
       - run: .ci/long
@@ -41,5 +44,5 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: "26"
       - run: .ci/newest-nats

@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - name: Try the tarball
         run: npm run release && npm exec --yes --package ./release/amqp-gateway-*.tgz -- amqp-gateway --version
   # Nothing is published until the tarball and every archive have been built and started.
@@ -111,7 +111,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - name: Build the archive, and start it once
         run: npm run archive -- --for-release
         shell: bash
@@ -132,7 +132,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       # npm exchanges the job's identity for a short-lived token: see docs/contributors/releasing.md.
       - run: npm install --global npm@12
       - run: npm run release -- --publish
