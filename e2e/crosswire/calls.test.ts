@@ -1,7 +1,9 @@
 // Calls between NATS applications and unchanged AMQP clients. The first gateway runs the shovels, and the clients use
 // the second.
+
 import { once } from "node:events";
 import { connect as connectSocket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import type { ConsumeMessage } from "amqplib";
@@ -302,12 +304,14 @@ describe("an AMQP request", () => {
   });
 
   it("for an absent service among several outlasts the timeout, however many wait", { timeout: 120_000 }, async () => {
-    const requests = 10_100;
+    // NATS must report the service's absence within the timeout, also on a busy machine.
+    const [requests, timeoutMs] = [10_100, 5_000];
     const channel = await open(1);
-    await define(http(), "tardy", toNats("to-tardy", "tardy.>", { "call-timeout": 0.2 }));
+    await define(http(), "tardy", toNats("to-tardy", "tardy.>", { "call-timeout": timeoutMs / 1_000 }));
     for (let request = 0; request < requests; request++) channel.sendToQueue("to-tardy", Buffer.from(`${request}`));
     const unsettled = async () => (await http().get("queues/%2F/to-tardy")).messages_unacknowledged;
     await expect.poll(unsettled, { timeout: 60_000 }).toBeGreaterThan(10_000);
+    await sleep(timeoutMs);
     const served = new Set<string>();
     await startService("tardy.to-tardy", (_, message) => void (served.add(message.string()) && message.respond()));
     await expect.poll(() => served.size, { timeout: 60_000 }).toBe(requests);
