@@ -10,7 +10,7 @@ import { type NatsOptions, startNats } from "../../harness/nats/server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { runCommand } from "../cli/run.ts";
 
-type Place = (dataDir: string, env: BootOptions["env"], context: TestContext) => Promise<BootedGateway>;
+type Place = (dataDir: string, env: Record<string, string>, context: TestContext) => Promise<BootedGateway>;
 
 async function serve(options: BootOptions): Promise<BootedGateway> {
   const gateway = await bootGateway(options);
