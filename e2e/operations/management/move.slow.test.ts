@@ -114,7 +114,7 @@ it("moves to a queue or an exchange, and keeps what the target cannot take", asy
     expect((await move("source", body)).status, JSON.stringify(body)).toBe(status);
   expect((await move("source", { to_exchange: "orders" })).body).toMatchObject({ moved: 0, skipped: [{ count: 5 }] });
   expect((await move("source", { to_queue: "small" })).body.reason).toBe(
-    "stopped after 2 of 5 messages: the target queue is full, so the others stay where they are",
+    "stopped after 2 of 5 messages: the queue 'small' is full, so the others stay where they are",
   );
   expect((await move("source", { to_queue: "source" })).body.moved).toBe(3);
   await move("source", { to_exchange: "orders", routing_key: "routed.x", count: 1 });
@@ -146,6 +146,52 @@ it("fills the room of a target, pushes nothing out of it, and leaves the others 
     expect([await peek(name), await peek("ten")]).toEqual([["x", ...before.slice(0, 2)], before.slice(2)]);
   }
   expect(await http.get("queues/%2F/ten/peek")).toMatchObject([{ redelivered: false }, { redelivered: false }]);
+});
+
+it("sends back the dead letters of other origins while one origin is full", async () => {
+  const { channel } = site;
+  await channel.assertQueue("pooled");
+  const options = { deadLetterExchange: "", deadLetterRoutingKey: "pooled" };
+  await channel.assertQueue("crowded", { ...options, maxLength: 1 });
+  await channel.assertQueue("roomy", options);
+  const arrive = async (queue: string, ...texts: string[]): Promise<void> => {
+    for (const text of texts) channel.sendToQueue(queue, Buffer.from(text));
+    await channel.waitForConfirms();
+    if (queue === "roomy") await reject(channel, queue, "pooled");
+  };
+  await arrive("crowded", "c1", "c2");
+  await expect.poll(() => peek("pooled")).toEqual(["c1"]);
+  for (const text of ["r1", "r2"]) await arrive("roomy", text);
+  await arrive("crowded", "c3");
+  await expect.poll(() => peek("pooled")).toEqual(["c1", "r1", "r2", "c2"]);
+  expect((await move("pooled", {})).body.reason).toContain(
+    "stopped after 2 of 4 messages: the queue 'crowded' is full",
+  );
+  expect([await peek("roomy"), await peek("pooled"), await peek("crowded")]).toEqual([
+    ["r1", "r2"],
+    ["c1", "c2"],
+    ["c3"],
+  ]);
+});
+
+it("leaves a message whose delay could later push others out of a queue", async () => {
+  const { channel } = site;
+  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
+  for (const [queue, options] of [
+    ["undue", {}],
+    ["endless", {}],
+    ["bounded", { maxLength: 1 }],
+  ] as const) {
+    await channel.assertQueue(queue, options);
+    await channel.bindQueue(queue, "later", queue);
+    channel.sendToQueue(queue, Buffer.from(queue), { headers: { "x-delay": 1 } });
+  }
+  await channel.waitForConfirms();
+  const { body } = await move("undue", { to_exchange: "later", routing_key: "bounded" });
+  expect(body).toMatchObject({ moved: 0, skipped: [{ count: 1, cause: expect.stringContaining("'bounded'") }] });
+  expect((await move("undue", { to_exchange: "later", routing_key: "endless" })).body.moved).toBe(1);
+  await expect.poll(() => peek("endless")).toEqual(["endless", "undue"]);
+  expect(await peek("bounded")).toEqual(["bounded"]);
 });
 
 it("lets two moves share the room of one target", async () => {

@@ -99,7 +99,7 @@ it("repairs a dead letter of AMQP 0-9-1, and keeps it if the copy is invalid or 
     [{ body: "x" }, 400, "unknown field"],
     [{ payload: "x", sequence: 2 ** 40 }, 404, "no ready message"],
     [{ payload: "x", to_exchange: "orders", routing_key: "nobody" }, 400, "no queue is bound"],
-    [{ payload: "x", to_queue: "full" }, 503, "the target queue is full"],
+    [{ payload: "x", to_queue: "full" }, 503, "the queue 'full' is full"],
   ] as const)
     expect(await repair(path, edit)).toMatchObject({ status, body: { reason: expect.stringContaining(reason) } });
   expect((await repair(path, { payload: "x" }, await userWith("reader", ".*", "^$"))).status).toBe(403);

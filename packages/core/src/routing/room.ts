@@ -10,6 +10,11 @@ import { dropHeadLimit } from "../policies/effective.ts";
 import { isWithin, type Load } from "./admission.ts";
 import type { RoutingOptions } from "./routing.ts";
 
+/** Whether a new message can push another one out of the queue. */
+export function dropsHead(queue: Queue | undefined): queue is Queue {
+  return queue !== undefined && queue.type !== "stream" && dropHeadLimit(queue.policy) !== undefined;
+}
+
 export class Room {
   readonly #source: Pick<RoutingOptions, "topology" | "reserve">;
   /** A gateway has one reservation for each queue. */
@@ -25,7 +30,7 @@ export class Room {
     // Gateways reserve in the same order, so that none waits for another in a circle.
     for (const [name, bodyBytes] of copies.toSorted(([a], [b]) => (a < b ? -1 : Number(a > b)))) {
       const queue = this.#source.topology.queue(name);
-      if (queue === undefined || queue.type === "stream" || dropHeadLimit(queue.policy) === undefined) continue;
+      if (!dropsHead(queue)) continue;
       const { messages = 0, bytes = 0 } = loads.get(queue) ?? {};
       loads.set(queue, { messages: messages + 1, bytes: bytes + bodyBytes });
     }

@@ -59,6 +59,7 @@ export function quietVerbs(): VirtualHost {
     hasBinding: () => false,
     leaseRestored: async () => false,
     queuesReached: () => [],
+    overflowingAfterDelay: () => undefined,
     countQueues: () => 0,
     retryLater: async () => undefined,
     closeClient: async () => undefined,

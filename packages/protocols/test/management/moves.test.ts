@@ -14,6 +14,8 @@ const USUAL = {
   /** The consumers of the target, which has a length limit. */
   consumers: 0,
   host: {},
+  /** The messages that the report lists with a cause. */
+  skipped: 0,
   /** The messages that are ready after the count. */
   ready: ALL,
   /** The answers to the first commits and publishes. The later ones are stored. */
@@ -27,6 +29,7 @@ const HOST = {
   route: () => ({ kind: "route" as const, isReply: undefined, subject: "" }),
   routable: () => true,
 };
+const routableTimes = (times: number) => () => times-- > 0;
 const looping = { looping: true, sequences: new Set(ALL) };
 
 // The queue has three messages of one byte.
@@ -36,7 +39,8 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
   ["one message", [2], { selection: { sequences: new Set([2]) } }],
   ["a queue that has changed", [3], { ready: [3, 4, 5] }],
   ["a cancelled request", [], { options: { signal: AbortSignal.abort() } }],
-  ["unroutable messages", [], { host: { routable: () => false } }],
+  ["unroutable messages", [], { host: { routable: () => false }, skipped: 3 }],
+  ["a target that is unbound after the count", [], { host: { routable: routableTimes(ALL.length) }, skipped: 3 }],
   ["a stream queue", [], { host: { isStreamQueue: () => true } }, "stream queue"],
   [
     "a user without rights",
@@ -55,7 +59,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
   ["a refused looping message", [1], { selection: looping, answers: ["stored", "full"] }, "is full"],
   ["looping messages without room", [], { selection: looping, answers: ["rejected"] }, "is full"],
 ])("a move of %s moves %j", async ([, moved, change, failure]) => {
-  const { selection, options, consumers, host, ...scene } = { ...USUAL, ...change };
+  const { selection, options, consumers, host, skipped, ...scene } = { ...USUAL, ...change };
   const [ready, answers] = [[...scene.ready], [...scene.answers]];
   const settled = { complete: [] as number[], putBack: [] as number[] };
   const taken: number[] = [];
@@ -87,6 +91,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
     profile: undefined,
     ...HOST,
     queuesReached: () => ["to"],
+    overflowingAfterDelay: () => undefined,
     checkQueue: async () => ({ messages: 3 }),
     inspector: { queue: async () => ({ policy: { maxLength: 3 }, consumers }) },
     browse: async () => ({
@@ -120,9 +125,10 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
     { kind: "queue", name: "to" },
     options,
   );
-  if (failure === undefined) expect(await moving).toMatchObject({ moved: moved.length });
+  if (failure === undefined)
+    expect(await moving).toMatchObject({ moved: moved.length, skipped: skipped > 0 ? [{ count: skipped }] : [] });
   else await expect(moving).rejects.toThrow(failure);
   expect(settled).toEqual({ complete: moved, putBack: taken.filter((sequence) => !moved.includes(sequence)) });
-  if (failure === undefined && selection.looping !== true) expect(taken).toEqual(moved);
+  if (failure === undefined && selection.looping !== true && skipped === 0) expect(taken).toEqual(moved);
   expect(copies).toBe(moved.length);
 });
