@@ -77,6 +77,25 @@ it.for([
   },
 );
 
+it("a limit holds while its queue gets a new owner", { timeout: 300_000 }, async () => {
+  const env = { NATS_URL: (await server("")).url };
+  const site = await openSite({ profile: "rabbitmq", distanceMs: 0, gateways: 2, env });
+  const [worker, publisher, observer] = [await site.channel(site.leader), await site.channel(), await site.channel()];
+  await observer.assertQueue("dead");
+  await worker.assertQueue("work", { ...TO_DEAD, maxLength: 1_000 });
+  await worker.consume("work", () => undefined);
+  await site.leader.crash();
+  let [confirmed, mostKept] = [0, 0];
+  for (let sent = 0; sent < FLOOD_MESSAGES / 2; sent++) publisher.sendToQueue("work", BODY, {}, () => confirmed++);
+  while (confirmed < FLOOD_MESSAGES / 2) {
+    await pause(100);
+    const before = confirmed;
+    mostKept = Math.max(mostKept, before - (await observer.checkQueue("dead")).messageCount);
+  }
+  // The takeover lets a round pass every five seconds.
+  expect(mostKept).toBeLessThan(12_000);
+});
+
 /** Publishes without confirms, as fast as the gateway reads. Resolves early if it reads nothing for a while. */
 async function publishUnconfirmed(site: Site, most: number, progress: { sent: number }): Promise<void> {
   const channel = await (await site.connect()).createChannel();
