@@ -179,6 +179,31 @@ describe.skipIf(withoutBrowser !== undefined)("a change on the page", () => {
     expect((await http.get("policies/%2F/shared")).definition).toEqual({ "message-ttl": 2 });
   });
 
+  const POLICY = { pattern: "^none$", definition: { "message-ttl": 1 } };
+  const SHOVEL = {
+    value: { "src-uri": "amqp://", "src-queue": "slow-a", "dest-uri": "amqp://", "dest-queue": "slow-b" },
+  };
+  it.each([
+    ["admin", "Edit the user slow", "users/slow", { password: PASSWORD, tags: "administrator" }, undefined],
+    ["policies/%2F", "Edit the policy slow", "policies/%2F/slow", POLICY, { ...POLICY, priority: 9 }],
+    ["shovels/%2F", "Edit the shovel slow", "parameters/shovel/%2F/slow", SHOVEL, undefined],
+  ])("at %s, undoes no change that overtakes it on a slow connection", async (place, button, path, first, second) => {
+    const { http } = site;
+    await http.ask("PUT", path, first);
+    const page = await site.open(place);
+    let changed: unknown;
+    await page.route("**/slow", async (route) => {
+      if (route.request().method() === "PUT") {
+        await http.ask(second ? "PUT" : "DELETE", path, second);
+        changed = (await http.ask("GET", path)).body;
+      }
+      await route.continue();
+    });
+    expect(await refusal(page, button, {})).toContain("meanwhile. Nothing was saved.");
+    expect((await http.ask("GET", path)).body).toEqual(changed);
+    await http.ask("DELETE", path);
+  });
+
   it.each([
     ["success", "Purged 2 messages"],
     ["failure", "Purge failed: "],

@@ -62,7 +62,11 @@ async function request(
     // Without this, the browser would ask for a password itself.
     credentials: "omit",
     // A token has dots, which base64 has not.
-    headers: { authorization: `${credential?.includes(".") ? "Bearer" : "Basic"} ${credential}`, accept },
+    headers: {
+      ...init.headers,
+      authorization: `${credential?.includes(".") ? "Bearer" : "Basic"} ${credential}`,
+      accept,
+    },
   }).catch((error: unknown) => {
     throw init.signal?.aborted === true ? error : unanswered();
   });
@@ -96,8 +100,13 @@ export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
 }
 
 /** Changes something. A body that is no file is sent as JSON. */
-export function send(method: "PUT" | "POST" | "DELETE", path: string, body: object = {}): Promise<Response> {
-  return request(path, { method, body: body instanceof Blob ? body : JSON.stringify(body) });
+export function send(
+  method: "PUT" | "POST" | "DELETE",
+  path: string,
+  body: object = {},
+  headers: Record<string, string> = {},
+): Promise<Response> {
+  return request(path, { method, headers, body: body instanceof Blob ? body : JSON.stringify(body) });
 }
 
 /** Reads an answer of JSON lines, and resolves to the last. Undefined if the answer ends before `isLast`. */

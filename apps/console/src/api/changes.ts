@@ -3,16 +3,26 @@
  * creates never replaces, and one that edits neither creates nor undoes another user's edit.
  */
 import { messages } from "../words.ts";
-import { get, NotFound } from "./api.ts";
+import { get, NotFound, read, send } from "./api.ts";
 
 /** Undefined if there is no object at the path. */
-export async function find<T>(path: string): Promise<T | undefined> {
-  try {
-    return await get<T>(path);
-  } catch (error) {
-    if (error instanceof NotFound) return undefined;
-    throw error;
-  }
+export function find<T>(path: string): Promise<T | undefined> {
+  return get<T>(path).catch(unlessMissing);
+}
+
+function unlessMissing(error: unknown): undefined {
+  if (!(error instanceof NotFound)) throw error;
+}
+
+/**
+ * Stores the body at the path unless `check` refuses the object that is there. The gateway repeats the comparison, so
+ * a slow connection does not let another user's change slip in between. @throws Error
+ */
+export async function save<T>(path: string, body: object, check: (present: T | undefined) => void): Promise<Response> {
+  const response = await read(path).catch(unlessMissing);
+  check((await response?.json()) as T | undefined);
+  const condition = response ? { "if-match": response.headers.get("etag") ?? "*" } : { "if-none-match": "*" };
+  return await send("PUT", path, body, condition);
 }
 
 /** Finds the item of a list that has these fields. */

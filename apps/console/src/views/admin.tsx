@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import { checkUnchanged, findIn } from "../api/changes.ts";
+import { checkUnchanged, findIn, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section, Table } from "../components/table.tsx";
 import { Action, AtStake } from "../dialogs/action.tsx";
@@ -108,9 +108,10 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
       title={title}
       verb="Save"
       run={async (form) => {
-        checkUnchanged(`user ${form.text("name")}`, user, await findIn(USERS, { name: form.text("name") }));
         const password = form.text("password") === "" ? {} : { password: form.text("password") };
-        await send("PUT", pathOf("users", form.text("name")), { tags: form.list("tags"), ...password });
+        await save<User>(pathOf("users", form.text("name")), { tags: form.list("tags"), ...password }, (present) =>
+          checkUnchanged(`user ${form.text("name")}`, user?.tags, present?.tags),
+        );
         return `Saved the user ${form.text("name")}.`;
       }}
     >
@@ -147,9 +148,11 @@ function EditPermission({ permission, ...choices }: EditPermissionProps): JSX.El
       run={async (form) => {
         const [user, vhost] = [form.text("user"), form.text("vhost")];
         const shown = choices.granted.find((each) => each.user === user && each.vhost === vhost);
-        checkUnchanged(`access of ${user} to ${vhost}`, shown, await findIn("permissions", { user, vhost }));
+        const rightsOf = (permission: Permission | undefined) => permission && RIGHTS.map((right) => permission[right]);
         const patterns = Object.fromEntries(RIGHTS.map((right) => [right, form.text(right)]));
-        await send("PUT", pathOf("permissions", vhost, user), patterns);
+        await save<Permission>(pathOf("permissions", vhost, user), patterns, (present) =>
+          checkUnchanged(`access of ${user} to ${vhost}`, rightsOf(shown), rightsOf(present)),
+        );
         return `Saved the access of ${user}.`;
       }}
     >

@@ -1,8 +1,8 @@
 /** The policies and operator policies of a virtual host. */
 
 import type { JSX } from "preact";
-import { pathOf, send } from "../api/api.ts";
-import { checkUnchanged, deletedBy, findIn } from "../api/changes.ts";
+import { pathOf } from "../api/api.ts";
+import { checkUnchanged, deletedBy, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
 import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
@@ -107,13 +107,15 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
       tag={tag}
       run={async (form) => {
         const name = form.text("name");
-        checkUnchanged(`${noun} ${name}`, policy, await findIn(path, { name }));
-        const response = await send("PUT", `${path}/${pathOf(name)}`, {
+        const body = {
           pattern: form.text("pattern"),
           "apply-to": form.text("target"),
           priority: Number(form.text("priority")),
           definition: form.object("definition"),
-        });
+        };
+        const response = await save(`${path}/${pathOf(name)}`, body, (present) =>
+          checkUnchanged(`${noun} ${name}`, policy, present),
+        );
         return `Saved the ${noun} ${name}.${deletedBy(response)}`;
       }}
     >

@@ -1,7 +1,7 @@
 /** The administrators' tables and forms for limits and topic permissions. */
 import type { JSX } from "preact";
 import { pathOf, send } from "../api/api.ts";
-import { checkUnchanged, find, findIn } from "../api/changes.ts";
+import { checkUnchanged, find, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
@@ -142,10 +142,11 @@ function EditTopicPermission({
       verb="Save"
       run={async (form) => {
         const [user, vhost, exchange] = [form.text("user"), form.text("vhost"), form.text("exchange")];
-        const present = await findIn("topic-permissions", { user, vhost, exchange });
-        checkUnchanged(`topic permission of ${user} for ${exchange}`, permission, present);
         const body = { exchange, write: form.text("write"), read: form.text("read") };
-        await send("PUT", pathOf("topic-permissions", vhost, user), body);
+        await save<readonly TopicPermission[]>(pathOf("topic-permissions", vhost, user), body, (all) => {
+          const present = all?.find((each) => each.exchange === exchange);
+          checkUnchanged(`topic permission of ${user} for ${exchange}`, permission, present);
+        });
         return `Saved the topic permission of ${user}.`;
       }}
     >

@@ -1,9 +1,9 @@
 /** The dynamic shovels of a virtual host, with their state. The API masks their passwords. */
 
 import type { JSX } from "preact";
-import { pathOf, send } from "../api/api.ts";
+import { pathOf } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import { checkUnchanged, findIn } from "../api/changes.ts";
+import { checkUnchanged, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
 import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
@@ -218,10 +218,11 @@ function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: strin
       tag={kind.tag}
       run={async (form) => {
         const name = form.text("name");
-        checkUnchanged(`shovel ${name}`, undefined, await findIn(parameterPath(vhost), { name }));
         const entries = Object.entries(form.object("definition"));
         const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !isOptional(key, kind)));
-        await send("PUT", parameterPath(vhost, name), { value });
+        await save(parameterPath(vhost, name), { value }, (present) =>
+          checkUnchanged(`shovel ${name}`, undefined, present),
+        );
         return `Saved the shovel ${name}.`;
       }}
     >
@@ -242,8 +243,9 @@ function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: Store
       verb="Save"
       tag={tag}
       run={async (form) => {
-        checkUnchanged(`shovel ${name}`, value, (await findIn<StoredShovel>(parameterPath(vhost), { name }))?.value);
-        await send("PUT", parameterPath(vhost, name), { value: form.object("definition") });
+        await save<StoredShovel>(parameterPath(vhost, name), { value: form.object("definition") }, (present) =>
+          checkUnchanged(`shovel ${name}`, value, present?.value),
+        );
         return `Saved the shovel ${name}.`;
       }}
     >
