@@ -113,6 +113,19 @@ it("binds again when its exchange is declared again, and its deletion names the 
   expect(out).toContain("left up to 1 message in the queue amq.gen-shovel-");
 });
 
+it("an edit to another source names the messages that it leaves", async () => {
+  const { http, channel, gateway } = await serve({});
+  await define(http, "s", shovel({ "src-exchange": "amq.fanout" }));
+  channel.publish("amq.fanout", "", Buffer.from("waits"));
+  await expect.poll(stateOf(http, "s")).toMatchObject({ pending: 1 });
+  const set = async (source: object) =>
+    (await runCommand(["shovel", "set", "s", JSON.stringify(shovel(source))], { NATS_URL: gateway.natsUrl })).out;
+  expect(await set({ "src-exchange": "amq.topic" })).toBe("");
+  expect(await set({ "src-queue": "other", "src-exchange": undefined, "src-exchange-key": undefined })).toContain(
+    "left up to 1 message in the queue amq.gen-shovel-",
+  );
+});
+
 it("needs only the rights for server-named queues, and no client can declare its queue", async () => {
   const site = await serve({ AMQP_USER: "guest:guest" });
   const rights = "^(amq\\.gen-[\\w-]{22}|amq\\.topic|amq\\.default|out)$";
