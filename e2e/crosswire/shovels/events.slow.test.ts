@@ -1,11 +1,17 @@
 // Event shovels lose nothing silently when a machine fails, or when NATS denies a subject.
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { define, fromNats, stateOf, toNats } from "../call-fixtures.ts";
 import { numbered } from "../routes/site.ts";
 import { EVENTS, leaderAndOther, serve } from "./site.ts";
+
+/** Outlasts a lease. */
+const LONG_PAUSE_MS = 8_000;
 
 afterEach(releaseAll);
 
@@ -35,6 +41,25 @@ it("the next leader gets every event while the former one is silent, which repea
   } finally {
     process.kill(leader.pid, "SIGCONT");
   }
+});
+
+it("the only gateway forwards the events that arrived while it had lost its lease", async () => {
+  const server = await startNats();
+  const gateway = await startGateway({
+    env: { NATS_URL: server.url, AMQP_PROFILE: "rabbitmq", AMQP_MANAGEMENT_PORT: "0" },
+  });
+  const http = new Http(managementUrl(gateway));
+  const nats = await server.connect();
+  await define(http, "shop", fromNats("shop.>", "shop", EVENTS));
+  process.kill(gateway.pid, "SIGSTOP");
+  try {
+    for (const text of numbered("event", 200)) nats.publish("shop.placed", text);
+    await sleep(LONG_PAUSE_MS);
+  } finally {
+    process.kill(gateway.pid, "SIGCONT");
+  }
+  await until(() => gateway.lines.some(({ msg }) => msg.includes("has a lease again")));
+  await expect.poll(() => http.get("queues/%2F/shop")).toMatchObject({ messages: 200 });
 });
 
 it("each of two brokers that import a subject gets all of its events", async () => {

@@ -58,6 +58,17 @@ describe.each([1, 3])("on %i NATS servers", (servers) => {
   }
   const textsOf = (messages: readonly ConsumeMessage[]) => messages.map(({ content }) => `${content}`);
 
+  it("skips the markers that NATS stores for removed events", async () => {
+    const received = await listen("marked");
+    await addStream("marked", { subject_delete_marker_ttl: 600e9, allow_msg_ttl: true, max_age: 1e9 });
+    await client.publish("marked.k", "old");
+    await until(async () => (await manager.streams.info("marked")).state.last_seq === 2);
+    await manager.streams.update("marked", { max_age: 0 });
+    await client.publish("marked.k", "new");
+    await define(site.http, "marked", shovel("marked"));
+    await expect.poll(() => textsOf(received)).toEqual(["new"]);
+  });
+
   it("keeps events with equal ids from two streams", async () => {
     const received = await listen("shared");
     for (const name of ["one", "two"]) {

@@ -151,3 +151,20 @@ it("a listed type stands for the header of that name too", () => {
   expect(listed.toHeaders({ type: "property", headers })).toEqual([["type", "property"]]);
   expect(listed.toProperties([["Type", "App.Placed"]])).toEqual({ type: "App.Placed", headers });
 });
+
+const LONG = "x".repeat(2_000);
+
+it.for<[string, string[], string[]]>([
+  ["repeated", ["X-M: a", "X-M: b"], ["X-M: a, b"]],
+  ["empty", ["X-E: "], ["X-E: "]],
+  ["differing in case", ["x-a: l", "X-A: u"], ["x-a: l", "X-A: u"]],
+  ["long", [`Authorization: ${LONG}`, `TENANT: ${LONG}`], [`Authorization: ${LONG}`, `tenant: ${LONG}`]],
+  ["too long for a property", [`Type: ${LONG}`], [`Type: ${LONG}`]],
+  ["control names in NATS", ["Status: paid", "Description: d"], ["Status: paid", "Description: d"]],
+  ["reserved, or properties", ["Nats-Rollup: all", "CC: a", "x-death: b", "Type: c"], []],
+  ["beyond 16 KiB", [`a: ${"x".repeat(16_384)}`, "b: 1"], ["b: 1"]],
+])("an event's headers that are %s", ([, lines, expected]) => {
+  const given = lines.map((line) => line.split(": ") as [string, string]);
+  const { headers = [] } = new ListedHeaders(["Type", "tenant"]).toPropertiesWithUnlisted(given);
+  expect(headers.map(([name, { value }]) => `${name}: ${value}`)).toEqual(expected);
+});
