@@ -114,6 +114,23 @@ it("leaves the data unmigrated whenever it refuses to start", async () => {
   expect(out).toMatch(/a gateway would not start: the definitions in/);
 });
 
+it("check announces a refusal by the stored records, or by a single server", async () => {
+  const { env, setFormat, readFormat } = await site();
+  const former = await bootGateway({ env: { ...env, AMQP_PROFILE: "rabbitmq" } });
+  await (await orders(former)).assertExchange("by-header", "headers");
+  await former.stop();
+  await setFormat();
+  for (const [setting, cause] of [
+    [{ AMQP_PROFILE: "hip" }, "exchange 'by-header' in vhost '/' needs AMQP_PROFILE=rabbitmq"],
+    [{ AMQP_PROFILE: "rabbitmq", AMQP_STREAM_REPLICAS: "3" }, "unset AMQP_STREAM_REPLICAS"],
+  ] as const) {
+    const given = { ...env, ...setting, AMQP_SYNC: "interval" };
+    expect(await runCommand(["check"], given)).toMatchObject({ code: 1, out: expect.stringContaining(cause) });
+    await refusalToBoot({ env: given });
+  }
+  expect(await readFormat()).toBeUndefined();
+});
+
 it("status names a gateway of another format that returns after the upgrade, which holds up no queue", async () => {
   const { env, connection } = await site();
   const gateway = await bootGateway({ env });

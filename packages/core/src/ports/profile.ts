@@ -49,6 +49,15 @@ export function findProfileRecord(topology: Topology): string | undefined {
   return undefined;
 }
 
+/** Refuses records that a gateway without the profile cannot serve. @throws SettingsMismatch */
+export function refuseProfileRecords(topology: Topology): void {
+  const needed = findProfileRecord(topology);
+  if (needed !== undefined)
+    throw new SettingsMismatch(
+      `${needed} needs AMQP_PROFILE=rabbitmq: set it, and delete such records before you turn it off`,
+    );
+}
+
 function findIn(records: NamespaceRecords): string | undefined {
   const { policies, operatorPolicies, vhosts, metadata, parameters } = records.settings();
   const [stored] = [...policies, ...operatorPolicies];
