@@ -5,15 +5,14 @@ import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 /** @throws SyntaxError that names the cause */
 export function decodeText(bytes: Uint8Array): string {
   const encoding = getBOMEncoding(bytes) ?? "utf-8";
-  let text: string;
+  // Read loosely first, because UTF-16 without a mark is seldom valid UTF-8.
+  if (new TextDecoder(encoding).decode(bytes).includes("\0"))
+    throw new SyntaxError("the text has zero bytes, as in UTF-16 without a byte order mark: save it as UTF-8");
   try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     throw new SyntaxError(`the text is not valid ${encoding.toUpperCase()}: save it as UTF-8`);
   }
-  if (text.includes("\0"))
-    throw new SyntaxError("the text has zero bytes, as in UTF-16 without a byte order mark: save it as UTF-8");
-  return text;
 }
 
 export async function readText(path: string): Promise<string> {
