@@ -1,6 +1,6 @@
 // Prepares an AMQP 1.0 connection for the close of a stopping gateway.
 import type { Engine, Link } from "@amqp/engine10";
-import { atMostUntil } from "@amqp/util";
+import { atMost, atMostUntil } from "@amqp/util";
 import type { AwaitJobs } from "../server/protocol.ts";
 import type { Transport } from "../server/transport.ts";
 import type { OutgoingLink } from "./link-connection.ts";
@@ -10,6 +10,8 @@ import type { ConnectionNodes } from "./nodes.ts";
 const SHUTDOWN_STORE_TIMEOUT_MS = 2_000;
 /** How long it waits for a client to finish the detach of its links. */
 const SHUTDOWN_DETACH_TIMEOUT_MS = 250;
+/** How long it waits to hear that the other gateways were stopped at the same moment. */
+const SUCCESSOR_NOTICE_MS = 250;
 
 interface StoppingConnection extends Pick<Transport, "remote"> {
   readonly hasConsumers: boolean;
@@ -38,7 +40,8 @@ export async function settle(
   const areFinished = (): boolean => engine.closed || !hasJobs(engine, nodes);
   // The address's other connections wait for these jobs, even if this one does not wait for theirs.
   const together = awaitJobs({ remote, hasConsumers, areFinished });
-  if (nodes?.stopsAlone === true) await awaitJobs({ hasConsumers: true, areFinished });
+  if (nodes?.stopsAlone === true)
+    await Promise.all([awaitJobs({ hasConsumers: true, areFinished }), atMost(SUCCESSOR_NOTICE_MS, together)]);
   // The other gateways may have begun to stop meanwhile.
   if (nodes?.stopsAlone !== true) await together;
   engine.stopReserving();
