@@ -1,4 +1,5 @@
-// Starts the brokers that the features are timed on, each with a login, and with TLS and its management API on free ports.
+// Starts the brokers that the features are timed on, each with a login, and with TLS and its management API on free
+// ports.
 
 import { resolve } from "node:path";
 import { startRabbitMqWith } from "../../e2e/clients/rabbitmq/rabbitmq.ts";

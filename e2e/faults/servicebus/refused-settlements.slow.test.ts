@@ -1,5 +1,5 @@
-// Storage that was filled without prepayment can refuse a settlement. That ends its lock, so that a client which ignores
-// the refusal cannot delete the message. .NET does not run here, so another client sends its SDK's frames.
+// Storage that was filled without prepayment can refuse a settlement. That ends its lock, so that a client which
+// ignores the refusal cannot delete the message. .NET does not run here, so another client sends its SDK's frames.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { arrayOf, fields, type Outcome, typed } from "@amqp/codec10";

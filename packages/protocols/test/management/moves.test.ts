@@ -1,4 +1,5 @@
-// An operator's move completes an original only with its copy, takes no other message, and puts back what it cannot move.
+// An operator's move completes an original only with its copy, takes no other message, and puts back what it cannot
+// move.
 
 import type { CommitOutcome, Delivery, PublishOutcome, VirtualHost } from "@amqp/core/ports";
 import { fake } from "@amqp/harness/fake.ts";

@@ -1,4 +1,6 @@
-/** Conditional requests, as in RFC 9110, 13.1: a PUT can require that its object is missing, or is still as it was read. */
+/**
+ * Conditional requests, as in RFC 9110, 13.1: a PUT can require that its object is missing, or is still as it was read.
+ */
 import { hash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { type Answer, Failure } from "./answer.ts";
@@ -8,7 +10,9 @@ export function tagOf(text: string): string {
   return `"${hash("sha256", text, "base64url")}"`;
 }
 
-/** Checks `If-Match` and `If-None-Match` against the answer of `get`, which reads the request's path. @throws Failure */
+/**
+ * Checks `If-Match` and `If-None-Match` against the answer of `get`, which reads the request's path. @throws Failure
+ */
 export async function checkConditions(headers: IncomingHttpHeaders, get: () => Promise<Answer>): Promise<void> {
   const { "if-match": wanted, "if-none-match": unwanted } = headers;
   if (wanted === undefined && unwanted === undefined) return;

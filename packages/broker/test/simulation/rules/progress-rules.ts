@@ -47,7 +47,9 @@ async function rejectSlowly(policy: QueuePolicy) {
   return stage;
 }
 
-/** The delay queue `wait` passes its messages to the full queue `work`, whose worker makes room between any two counts. */
+/**
+ * The delay queue `wait` passes its messages to the full queue `work`, whose worker makes room between any two counts.
+ */
 async function scheduleForFullQueue(policy: QueuePolicy) {
   const { site, client, connect } = await prepare({ policy: { maxLength: 100, overflow: "reject-publish" } });
   await client.declare("wait", {

@@ -98,8 +98,8 @@ async function exhaustReserve(world: World, isNeeded = () => false) {
   const { nats } = world.site;
   const data = Buffer.alloc(Math.floor(STORAGE_LIMIT_BYTES * 0.98) - nats.stream.bytes);
   nats.stream.publish({ subject: "amqp-sb.$ballast", head: "", data });
-  // A gateway keeps to the limit only for the bytes that it knows of, and these came from another NATS client. The first
-  // reading may join one that began before them.
+  // A gateway keeps to the limit only for the bytes that it knows of, and these came from another NATS client. The
+  // first reading may join one that began before them.
   for (const { core, serviceBus } of world.site.running)
     for (const { store } of serviceBus.streams)
       void core.run(() => store.admission.readRoom().then(() => store.admission.readRoom()));
