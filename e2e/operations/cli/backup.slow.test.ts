@@ -119,9 +119,6 @@ async function expectAllMessages(gateway: Gateway, repeated: readonly string[] =
 it("moves every message from the embedded server to three servers", { timeout: TIMEOUT_MS }, async () => {
   const cluster = await NatsCluster.start({ conf: "max_payload: 8MB" });
   onTestFinished(() => cluster.stop());
-  // JetStream answers before the third server has joined.
-  const probe = JSON.stringify({ name: "OTHER", num_replicas: 3 });
-  await cluster.until("three servers", async () => (await cluster.ask("STREAM.CREATE.OTHER", probe)) !== undefined);
   expect(await run("restore", archive, "--nats-url", cluster.urls, "--stream-replicas", "3")).toMatchObject(DONE);
   const { streams } = manifestOf(archive);
   for (const server of cluster.servers) expect((await server.copy("AMQP")).messages).toBe(streams[0]?.state.messages);
@@ -194,4 +191,20 @@ it.each<[string, (path: string) => void]>([
   damage(join(copy, file));
   expect(await run("restore", copy, "--data-dir", dataDir)).toMatchObject(refused(file));
   expect(existsSync(dataDir)).toBe(false);
+});
+
+it("a restore waits for a server that is offline for a moment", { timeout: TIMEOUT_MS }, async () => {
+  const cluster = await NatsCluster.start({ conf: "max_payload: 8MB" });
+  onTestFinished(() => cluster.stop());
+  await cluster.healthy();
+  const leader = await cluster.servers[0]?.metaLeader();
+  const away = cluster.servers.find(({ name }) => name !== leader) ?? expect.unreachable();
+  const { url } = cluster.server(`${leader}`);
+  await cluster.observeFrom(cluster.server(`${leader}`));
+  await away.kill("SIGTERM");
+  const refused = cluster.connection.subscribe("$JS.API.STREAM.RESTORE.*", { max: 1 });
+  const restoring = run("restore", archive, "--nats-url", url, "--stream-replicas", "3");
+  await Array.fromAsync(refused);
+  await away.start();
+  expect(await restoring).toMatchObject(DONE);
 });

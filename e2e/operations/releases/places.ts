@@ -34,7 +34,7 @@ export const PLACES = {
     const backup = join(temporaryFolder("backup"), "old");
     expect(await runCommand(["backup", backup], { NATS_URL })).toMatchObject({ code: 0 });
     const restored = await runCommand(["restore", backup, "--stream-replicas", "3"], { NATS_URL: cluster.urls });
-    expect(restored).toMatchObject({ code: 0 });
+    expect(restored.code, restored.err).toBe(0);
     const gateway = await serve({ env: { ...env, NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
     expect(logOf(gateway)).toContain("now has format");
     return gateway;

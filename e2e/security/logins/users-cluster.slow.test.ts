@@ -70,9 +70,6 @@ describe("under the profile, on three servers", () => {
     expect(await run("backup", archive, "--data-dir", dataDir)).toMatchObject({ code: 0 });
 
     cluster = await NatsCluster.start();
-    // JetStream answers before the third server has joined.
-    const probe = JSON.stringify({ name: "OTHER", num_replicas: 3 });
-    await cluster.until("three servers", async () => (await cluster.ask("STREAM.CREATE.OTHER", probe)) !== undefined);
     expect(await run("restore", archive, "--nats-url", cluster.urls, "--stream-replicas", "3")).toMatchObject({
       code: 0,
       err: expect.stringContaining("password hashes"),

@@ -212,3 +212,18 @@ describe("a restore", () => {
     });
   });
 });
+
+it("an upload waits until its subject has reached the server, and sends each chunk once", async () => {
+  const server = await startNats();
+  onTestFinished(() => server.stop());
+  const nats = await server.connect();
+  const chunks = (async function* () {
+    yield* [Buffer.from("a"), Buffer.from("b")];
+  })();
+  const uploading = new SnapshotApi(nats, undefined).upload("transfer", chunks);
+  await expect.poll(() => nats.stats().inMsgs).toBeGreaterThan(0);
+  const received: string[] = [];
+  nats.subscribe("transfer", { callback: (_, chunk) => void (received.push(chunk.string()) && chunk.respond()) });
+  await uploading;
+  expect(received).toEqual(["a", "b", ""]);
+});
