@@ -176,20 +176,20 @@ it("sends back the dead letters of other origins while one origin is full", asyn
 
 it("leaves a message whose delay could later push others out of a queue", async () => {
   const { channel } = site;
-  await channel.assertExchange("later", "x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
+  await channel.assertExchange("deferring", "x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
   for (const [queue, options] of [
     ["undue", {}],
     ["endless", {}],
     ["bounded", { maxLength: 1 }],
   ] as const) {
     await channel.assertQueue(queue, options);
-    await channel.bindQueue(queue, "later", queue);
+    await channel.bindQueue(queue, "deferring", queue);
     channel.sendToQueue(queue, Buffer.from(queue), { headers: { "x-delay": 1 } });
   }
   await channel.waitForConfirms();
-  const { body } = await move("undue", { to_exchange: "later", routing_key: "bounded" });
+  const { body } = await move("undue", { to_exchange: "deferring", routing_key: "bounded" });
   expect(body).toMatchObject({ moved: 0, skipped: [{ count: 1, cause: expect.stringContaining("'bounded'") }] });
-  expect((await move("undue", { to_exchange: "later", routing_key: "endless" })).body.moved).toBe(1);
+  expect((await move("undue", { to_exchange: "deferring", routing_key: "endless" })).body.moved).toBe(1);
   await expect.poll(() => peek("endless")).toEqual(["endless", "undue"]);
   expect(await peek("bounded")).toEqual(["bounded"]);
 });
