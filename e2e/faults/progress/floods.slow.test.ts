@@ -1,12 +1,14 @@
 // A publisher is slowed by the dead letters that it causes, and no other publisher is. The tests count messages.
 import { once } from "node:events";
+import { Worker } from "node:worker_threads";
 import type { ConfirmChannel, Options } from "amqplib";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { pause } from "../../harness/amqplib/session.ts";
 import { NatsTap } from "../../harness/nats/tap.ts";
 import { connectTo, openSender, send } from "../../harness/rhea/links.ts";
 import { server } from "../environments/site.ts";
 import { fill, openSite, type Site } from "./site.ts";
+import type { WorkerData } from "./steady-worker.ts";
 
 const TO_DEAD = { deadLetterExchange: "", deadLetterRoutingKey: "dead" };
 const FLOOD_MESSAGES = 80_000;
@@ -14,8 +16,6 @@ const PUBLISHERS = 8;
 const OUTSTANDING = 1_000;
 /** The publishers' outstanding messages, two rounds, the length limit, and as much again. */
 const MARGIN = 2 * (PUBLISHERS * OUTSTANDING + 3_000);
-/** A delivery, its acknowledgement and the next delivery may each fall into another round, which confirms so many. */
-const MAX_GAP = 3 * (PUBLISHERS * OUTSTANDING + 2_000);
 const BODY = Buffer.alloc(200);
 
 const CAUSES: Readonly<Record<string, readonly [Options.AssertQueue, Options.Publish]>> = {
@@ -35,6 +35,16 @@ async function publisherOf(site: Site, protocol: string, options: Options.Publis
   return () => new Promise((resolve) => channel.sendToQueue("work", BODY, options, resolve));
 }
 
+/** Resolves to a growing list, which has the number of confirms before each delivery. */
+async function startWorker(workerData: WorkerData): Promise<readonly number[]> {
+  const thread = new Worker(new URL("./steady-worker.ts", import.meta.url), { workerData });
+  onTestFinished(async () => void (await thread.terminate()));
+  await once(thread, "message");
+  const deliveries: number[] = [];
+  thread.on("message", (confirmed: number) => deliveries.push(confirmed));
+  return deliveries;
+}
+
 it.for([
   ["overflow", "rabbitmq", "0-9-1", 1],
   ["overflow", "rabbitmq", "1.0", 2],
@@ -46,19 +56,14 @@ it.for([
   async ([cause, profile, protocol, gateways]) => {
     const site = await openSite({ profile, distanceMs: 0, gateways });
     const [declared, published] = CAUSES[cause] ?? expect.unreachable();
-    const [worker, observer] = [await site.channel(site.leader), await site.channel()];
+    const observer = await site.channel();
     await observer.assertQueue("dead");
-    await worker.assertQueue("work", { ...TO_DEAD, ...declared });
-    let [sent, confirmed, received, receivedAt, longestGap] = [0, 0, 0, 0, 0];
-    await worker.prefetch(1);
-    await worker.consume("work", (job) => {
-      received++;
-      longestGap = Math.max(longestGap, confirmed - receivedAt);
-      receivedAt = confirmed;
-      void pause(5).then(() => job && confirmed < FLOOD_MESSAGES && worker.ack(job));
-    });
+    await (await site.channel(site.leader)).assertQueue("work", { ...TO_DEAD, ...declared });
+    let [sent, confirmed] = [0, 0];
+    const confirms = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    const deliveries = await startWorker({ url: site.leader.url, queue: "work", confirms });
     const flood = async (publish: Publish): Promise<void> => {
-      for (; sent++ < FLOOD_MESSAGES; confirmed++) await publish();
+      for (; sent++ < FLOOD_MESSAGES; Atomics.store(confirms, 0, ++confirmed)) await publish();
     };
     const publishers = await Promise.all(
       Array.from({ length: PUBLISHERS }, () => publisherOf(site, protocol, published)),
@@ -68,12 +73,13 @@ it.for([
     while (confirmed < FLOOD_MESSAGES) {
       await pause(200);
       const before = confirmed;
-      mostKept = Math.max(mostKept, before - (await observer.checkQueue("dead")).messageCount - received);
+      mostKept = Math.max(mostKept, before - (await observer.checkQueue("dead")).messageCount - deliveries.length);
     }
     await floods;
     expect(mostKept).toBeLessThan(MARGIN);
+    const gaps = [...deliveries, confirmed].map((count, at) => count - (deliveries[at - 1] ?? 0));
     // These messages expire before a busy machine delivers them. The table of progress has longer lifetimes.
-    if (cause === "overflow") expect(Math.max(longestGap, confirmed - receivedAt)).toBeLessThan(MAX_GAP);
+    if (cause === "overflow") expect(Math.max(...gaps)).toBeLessThan(MARGIN);
   },
 );
 
