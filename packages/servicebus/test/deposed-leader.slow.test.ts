@@ -1,7 +1,7 @@
 // The stream's leader loses its peers but still reaches the gateway's server, so it answers beside its successor.
 
 import { startProxy } from "@amqp/harness/faults/proxy.ts";
-import { NatsCluster } from "@amqp/harness/nats/cluster.ts";
+import { NatsCluster, SYSTEM_ACCOUNT } from "@amqp/harness/nats/cluster.ts";
 import { until } from "@amqp/harness/patience.ts";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
@@ -36,7 +36,7 @@ async function openStore(url: string): Promise<Store> {
 
 /** Resolves when the successor stores messages. */
 async function deposeLeader(limits: object) {
-  const cluster = await NatsCluster.start({ size: 4, partitionable: true });
+  const cluster = await NatsCluster.start({ size: 4, partitionable: true, conf: SYSTEM_ACCOUNT });
   onTestFinished(() => cluster.stop());
   await openStore(cluster.server("n1").url);
   const readInfo = () => until(async () => (await cluster.ask<Info>("STREAM.INFO.SB")) ?? false);
@@ -51,6 +51,8 @@ async function deposeLeader(limits: object) {
     0;
   const probe = await connect({ servers: outsider.url });
   onTestFinished(() => probe.close());
+  // A server that hears no leader of the cluster forces elections of any length, during which no deletion is answered.
+  await cluster.moveMetaLeader(outsider.name);
   cluster.isolate(cluster.server(leader), "routes", outsider);
   await until(() => probe.request(`${ROOT}.probe`, "", { timeout: 200 }).catch(() => false));
   return { cluster, store, last };
