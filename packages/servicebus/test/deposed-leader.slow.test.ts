@@ -3,6 +3,7 @@
 import { startProxy } from "@amqp/harness/faults/proxy.ts";
 import { NatsCluster, SYSTEM_ACCOUNT } from "@amqp/harness/nats/cluster.ts";
 import { until } from "@amqp/harness/patience.ts";
+import { Code } from "@amqp/jetstream/internal";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { SERVICE_BUS_ROOT as ROOT } from "../../core/src/nats/provision/specs.ts";
@@ -51,11 +52,11 @@ async function deposeLeader(limits: object) {
     0;
   const probe = await connect({ servers: outsider.url });
   onTestFinished(() => probe.close());
-  // A server that hears no leader of the cluster forces elections of any length, during which no deletion is answered.
+  // A server that hears no leader of the cluster forces elections of any length, during which reads are refused.
   await cluster.moveMetaLeader(outsider.name);
   cluster.isolate(cluster.server(leader), "routes", outsider);
   await until(() => probe.request(`${ROOT}.probe`, "", { timeout: 200 }).catch(() => false));
-  return { cluster, store, last };
+  return { cluster, store, last, probe };
 }
 
 it.for([
@@ -116,6 +117,22 @@ it("a session's next holder gets no message that only the deposed leader still h
     const first = new Promise((message) => reader.pull({ message, ended: () => undefined }).request(1, true));
     expect(await first).toMatchObject({ sequence: last });
   }
+});
+
+it("deletions end while the deposed leader refuses each before its successor answers", async () => {
+  const { cluster, store, last, probe } = await deposeLeader({});
+  await until(async () => {
+    const answer = await probe.request("$JS.API.STREAM.MSG.DELETE.SB", `{"seq":${last - 1}}`).catch(() => undefined);
+    return answer?.string().includes(`"err_code":${Code.clusterNotAvailable}`) === true;
+  });
+  await store.removeUpTo(SESSION, last - 2, 30_000);
+  expect(await store.first(SESSION)).toBe(last);
+  // No later message proves that the stream's last one is gone.
+  const newest = (await store.append([{ subject: SESSION, payload: bytes("") }], { kind: "upkeep" })) ?? 0;
+  await store.remove(newest);
+  cluster.heal();
+  await cluster.whole(["SB"]);
+  expect([await store.first(SESSION), await store.count(SESSION)]).toEqual([last, 1]);
 });
 
 it("a batch whose answer is lost is stored once, and reports its sequence", async () => {
