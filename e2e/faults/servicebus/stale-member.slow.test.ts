@@ -27,6 +27,15 @@ it("each message is received once beside a stale member of the stream, in both r
   const outsider = cluster.server(cluster.servers.find(({ name }) => !members.includes(name))?.name ?? "");
   const sdk = connect(connectionString((await start(outsider.url)).port));
   for (const queue of MODES) await sdk.createSender(queue).sendMessages(BODIES.map((body) => ({ body })));
+  // A changed message has a record, which is deleted after it.
+  for (const queue of MODES) {
+    const receiver = sdk.createReceiver(queue);
+    const message = await until(async () => (await receiver.receiveMessages(1))[0] ?? false);
+    // A later election of the consumer's leader would delay the abandoned message by a lock's duration.
+    await cluster.moveLeader(leader, STREAM, queue.toLowerCase());
+    await receiver.abandonMessage(message, { tried: true });
+    await receiver.close();
+  }
   await cluster.observeFrom(outsider);
   await cluster.moveMetaLeader(outsider.name);
   cluster.isolate(cluster.server(members[1] ?? ""), "routes", outsider);

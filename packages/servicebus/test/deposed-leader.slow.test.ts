@@ -130,8 +130,11 @@ it("deletions end while the deposed leader refuses each before its successor ans
   // No later message proves that the stream's last one is gone.
   const newest = (await store.append([{ subject: SESSION, payload: bytes("") }], { kind: "upkeep" })) ?? 0;
   await store.remove(newest);
+  await store.append([{ subject: `${ROOT}.record`, payload: bytes("") }], { kind: "upkeep" });
+  await store.purge(`${ROOT}.record`);
   cluster.heal();
   await cluster.whole(["SB"]);
+  expect(await store.count(`${ROOT}.record`)).toBe(0);
   expect([await store.first(SESSION), await store.count(SESSION)]).toEqual([last, 1]);
 });
 

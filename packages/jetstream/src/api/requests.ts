@@ -4,7 +4,7 @@
  * A read is repeated until its timeout. A write is repeated only if it was certainly not done.
  */
 
-import { atMost, atMostUntil, backoffMs, retry } from "@amqp/util";
+import { atMost, atMostUntil, backoffMs, retry, within } from "@amqp/util";
 import type { Msg } from "@nats-io/nats-core";
 import type { RequestConnection } from "../connection/connection.ts";
 import type { RequestOptions } from "../connection/reply-inbox.ts";
@@ -53,6 +53,8 @@ const FIRST_ATTEMPT_MS = 1_500;
 const LONGEST_ATTEMPT_MS = 5_000;
 /** How long a refusal by a server without a leader waits for the leader's answer. */
 const LEADER_ANSWER_MS = 1_000;
+/** The leader answers these at once, so a repeat is quicker than that wait. */
+const STREAM_READ = /\.API\.STREAM\.(INFO|MSG\.GET)\./;
 /** A long list is pulled in parts, so that other deliveries on the connection do not wait for it. */
 const MAX_PULL_MESSAGES = 2_000;
 
@@ -133,9 +135,14 @@ export class Requests {
   }
 
   #read<T>(verb: string, body: object | undefined, timeout: number, parse: ReplyParser<T>): Promise<T> {
+    return this.#retry(timeout, isUnavailable, this.#attempts(verb, body, parse));
+  }
+
+  /** The attempts of a request that is safe to repeat. Each waits longer for its answer than the one before. */
+  #attempts<T>(verb: string, body: object | undefined, parse: ReplyParser<T>): Attempt<T> {
     const { firstAttemptMs: delayMs = FIRST_ATTEMPT_MS } = this.#options;
     const attempts = { delayMs, maxDelayMs: Math.max(delayMs, LONGEST_ATTEMPT_MS) };
-    return this.#retry(timeout, isUnavailable, (deadline, failures) => {
+    return (deadline, failures) => {
       const end = Math.min(deadline, performance.now() + backoffMs(attempts, failures + 1));
       const send = (): Promise<string> => this.#send(this.subject(verb), toPayload(body), end);
       const sendInTime = (): Promise<string> =>
@@ -145,7 +152,7 @@ export class Requests {
         verb.startsWith("STREAM.MSG.GET.") ? () => this.#messageReads.run(sendInTime) : send,
         parse,
       );
-    });
+    };
   }
 
   /**
@@ -161,6 +168,21 @@ export class Requests {
     return leaseCheck === undefined ? this.read(verb, body) : this.write(verb, body, { leaseCheck });
   }
 
+  /**
+   * A write that is safe to repeat, and whose outcome can be read. A server without a leader may refuse every attempt
+   * before the real leader has carried it out. This resolves to undefined if `isDone` shows that.
+   */
+  changeUntil<T>(verb: string, body: object, isDone: () => Promise<boolean>): Promise<T | undefined> {
+    const attempt = this.#attempts(verb, body, readReply<T>);
+    return this.#retry(this.#options.readTimeout, isUnavailable, (deadline, failures) =>
+      attempt(deadline, failures).catch(async (error: unknown) => {
+        if (hasCode(error, Code.clusterNotAvailable) && (await within(deadline - performance.now(), isDone())))
+          return undefined;
+        throw error;
+      }),
+    );
+  }
+
   /** Writes one message to a stream, like {@link write}. Resolves to its sequence. */
   async publish(subject: string, payload: Uint8Array, options?: WriteOptions): Promise<number> {
     return (await this.#write<{ seq: number }>(subject, subject, payload, options)).seq;
@@ -173,11 +195,7 @@ export class Requests {
     );
   }
 
-  #retry<T>(
-    timeoutMs: number,
-    mayRetry: (error: unknown) => boolean,
-    attempt: (deadline: number, failures: number) => Promise<T>,
-  ): Promise<T> {
+  #retry<T>(timeoutMs: number, mayRetry: (error: unknown) => boolean, attempt: Attempt<T>): Promise<T> {
     const shouldRetry = (error: unknown): boolean => mayRetry(error) && !this.connection.client.isClosed();
     const send = (): Promise<T> => {
       const deadline = performance.now() + timeoutMs;
@@ -271,7 +289,8 @@ export class Requests {
         inbox,
         headers,
         atOnce: leaseCheck !== undefined,
-        choose: (first, later) => (isRefusedByFollower(first) ? preferLeader(first, later, deadline) : undefined),
+        choose: (first, later) =>
+          isRefusedByFollower(first) && !STREAM_READ.test(subject) ? preferLeader(first, later, deadline) : undefined,
       });
       const answered = await Promise.race([answer, lost]);
       this.#options.latency?.answered(began);
@@ -326,6 +345,8 @@ async function preferLeader(refusal: string, later: readonly string[], deadline:
   await atMostUntil(Math.min(LEADER_ANSWER_MS, deadline - performance.now() - RETRY_MS), () => answer() !== undefined);
   return answer() ?? refusal;
 }
+
+type Attempt<T> = (deadline: number, failures: number) => Promise<T>;
 
 /** Throws {@link JetStreamError} if the reply is an error. */
 type ReplyParser<T> = (what: string, reply: ApiReply) => T;

@@ -138,10 +138,25 @@ export class StreamRequests {
     });
   }
 
-  /** The number of stored subjects that match the filter. With this offset, NATS does not list them. */
+  /** The number of stored subjects that match the filter. */
   async countSubjects(filter: string): Promise<number> {
-    const request = { subjects_filter: filter, offset: 2 ** 31 - 1 };
-    return (await this.requests.read<{ total?: number }>(`STREAM.INFO.${this.name}`, request)).total ?? 0;
+    return (await this.#infoWithTotal(filter)).total ?? 0;
+  }
+
+  /** With this offset, NATS counts the filter's subjects and does not list them. */
+  #infoWithTotal(filter: string): Promise<StreamInfo & { readonly total?: number }> {
+    return this.requests.read(`STREAM.INFO.${this.name}`, { subjects_filter: filter, offset: 2 ** 31 - 1 });
+  }
+
+  /**
+   * Whether no message on this filter is left up to a sequence. A deposed leader also misses recent messages, so only
+   * an answer that shows this sequence or a later one is a proof.
+   */
+  async isPurged(filter: string, last: number): Promise<boolean> {
+    const first = await this.nextAbove(filter, 0);
+    if (first !== undefined) return first > last;
+    const { state, total = 0 } = await this.#infoWithTotal(filter);
+    return total === 0 && state.last_seq >= last;
   }
 
   /** One message with its header block; undefined if there is none. */
@@ -169,8 +184,8 @@ export class StreamRequests {
   }
 
   /**
-   * Removes the messages below a sequence, by default the present ones, and resolves to their number. The request
-   * always names a sequence, so that it spares newer messages if it arrives late.
+   * Removes the messages below a sequence, by default the present ones, and resolves to their number, or to 0 if NATS
+   * has hidden its answer. The request always names a sequence, so that it spares newer messages if it arrives late.
    */
   async purge(
     range: { readonly filter?: string; readonly below?: number | undefined } = {},
@@ -180,8 +195,12 @@ export class StreamRequests {
     // NATS would remove everything.
     if (!(Number.isSafeInteger(seq) && seq > 0)) throw new RangeError(`nothing lies below ${seq}`);
     if (seq === 1) return 0;
-    return (await this.requests.change<{ purged: number }>(`STREAM.PURGE.${this.name}`, { filter, seq }, leaseCheck))
-      .purged;
+    const verb = `STREAM.PURGE.${this.name}`;
+    const isDone = (): Promise<boolean> => this.isPurged(filter ?? ">", seq - 1);
+    const answer = await (leaseCheck === undefined
+      ? this.requests.changeUntil<{ purged: number }>(verb, { filter, seq }, isDone)
+      : this.requests.write<{ purged: number }>(verb, { filter, seq }, { leaseCheck }));
+    return answer?.purged ?? 0;
   }
 
   /**
