@@ -16,6 +16,8 @@ const PUBLISHERS = 8;
 const OUTSTANDING = 1_000;
 /** The publishers' outstanding messages, two rounds, the length limit, and as much again. */
 const MARGIN = 2 * (PUBLISHERS * OUTSTANDING + 3_000);
+/** On average, the worker gets a job in every second round. */
+const MAX_MEAN_GAP = 2_000;
 const BODY = Buffer.alloc(200);
 
 const CAUSES: Readonly<Record<string, readonly [Options.AssertQueue, Options.Publish]>> = {
@@ -79,7 +81,9 @@ it.for([
     expect(mostKept).toBeLessThan(MARGIN);
     const gaps = [...deliveries, confirmed].map((count, at) => count - (deliveries[at - 1] ?? 0));
     // These messages expire before a busy machine delivers them. The table of progress has longer lifetimes.
-    if (cause === "overflow") expect(Math.max(...gaps)).toBeLessThan(MARGIN);
+    if (cause !== "overflow") return;
+    expect(Math.max(...gaps)).toBeLessThan(MARGIN);
+    expect(confirmed / deliveries.length).toBeLessThan(MAX_MEAN_GAP);
   },
 );
 
