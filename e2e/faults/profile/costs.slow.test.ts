@@ -22,10 +22,11 @@ async function start(AMQP_PROFILE = "rabbitmq") {
   const observer = await connect({ port: nats.port });
   onTestFinished(() => observer.close());
   const { streams, consumers } = await jetstreamManager(observer);
-  const stored = async () => {
-    const { subjects = {} } = (await streams.info("AMQP", { subjects_filter: "amqp._.>" })).state;
+  const storedIn = async (queue: string) => {
+    const { subjects = {} } = (await streams.info("AMQP", { subjects_filter: `amqp._.${queue}` })).state;
     return Object.values(subjects).reduce((sum, each) => sum + each, 0);
   };
+  const stored = () => storedIn(">");
   const durables = async () => (await consumers.list("AMQP").next()).flatMap(({ config }) => config.durable_name ?? []);
   const sent: string[] = [];
   const record = (subjects: RegExp) => {
@@ -34,7 +35,7 @@ async function start(AMQP_PROFILE = "rabbitmq") {
       return false;
     };
   };
-  return { tap, open, first, stored, durables, sent, record, channel: await channelOn(first) };
+  return { tap, open, first, stored, storedIn, durables, sent, record, channel: await channelOn(first) };
 }
 
 it("beside many keys, declaring, reading and purging after a restart leave the backlog's bodies in NATS", async () => {
@@ -102,13 +103,13 @@ it("small messages, ready or unacknowledged, keep none of a neighbour's bytes in
 });
 
 it.for(["hip", "rabbitmq"])("%s: expired messages leave the stream without a consumer's help", async (profile) => {
-  const { channel, first, stored } = await start(profile);
+  const { channel, first, stored, storedIn } = await start(profile);
   for (const type of TYPES)
     for (const use of ["idle", "busy"]) await channel.assertQueue(`${type}-${use}`, typed(type));
   await channel.prefetch(1);
   for (const type of TYPES) {
     await channel.bindQueue(`${type}-busy`, "amq.fanout", "");
-    await channel.consume(`${type}-busy`, () => undefined);
+    await channel.consume(`${type}-busy`, () => undefined, { consumerTag: type });
   }
   await publish(channel, "amq.fanout", "", "held");
   for (const queue of TYPES.flatMap((type) => [`${type}-idle`, `${type}-busy`]))
@@ -124,6 +125,10 @@ it.for(["hip", "rabbitmq"])("%s: expired messages leave the stream without a con
     await new Promise((resolve) => sender.once("accepted", resolve));
   }
   connection.close();
+  // Behind a held message, the trim removes settled ones only once they amount to 1,000, so a rest can stay.
+  for (const type of TYPES) await expect.poll(() => storedIn(`${type}-busy`)).toBeLessThan(1_000);
+  for (const type of TYPES) await channel.cancel(type);
+  channel.ackAll();
   await expect.poll(stored).toBe(0);
 });
 
