@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto";
 import { headers, type Msg, type MsgHdrs } from "@nats-io/transport-node";
 import type { Channel, ConsumeMessage, Options } from "amqplib";
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
 import type { Http } from "../harness/gateways/http.ts";
-import { until } from "../harness/patience.ts";
+import { PATIENCE } from "../harness/patience.ts";
 
 export const TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
@@ -30,7 +30,9 @@ export const stateOf = (http: Http, name: string) => () => http.get(`shovels/vho
 export async function define(http: Http, name: string, value: object, state = "running"): Promise<void> {
   const { status, body } = await http.ask("PUT", `parameters/shovel/%2F/${name}`, { value });
   expect(status, body?.reason).toBe(201);
-  await until(async () => (await stateOf(http, name)()).state === state);
+  // A failure shows the reason for the state that the shovel has instead.
+  const check = async () => expect(await stateOf(http, name)()).toEqual(expect.objectContaining({ state }));
+  await vi.waitFor(check, { timeout: PATIENCE });
 }
 
 export function toHeaders(values: Record<string, string>): MsgHdrs {

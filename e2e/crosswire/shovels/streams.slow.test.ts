@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { pause } from "../../harness/amqplib/session.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { startNats } from "../../harness/nats/server.ts";
+import { NatsTap } from "../../harness/nats/tap.ts";
 import { ownStop, releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { define, fromNats, stateOf } from "../call-fixtures.ts";
@@ -208,4 +209,21 @@ it("reads a stream whose description NATS denies to the gateway", async () => {
   const more = { ...EVENTS, "src-stream": "EVENTS", "src-consumer": "c", "reconnect-delay": 0 };
   await define(http, "s", fromNats("events.>", "events", more));
   await expect.poll(stateOf(http, "s")).toMatchObject({ state: "running", forwarded: 1 });
+});
+
+// A cluster drops the reset of a new consumer until the gateway's server knows that consumer's subjects.
+it("starts although NATS drops the first reset of its consumer", async () => {
+  onTestFinished(releaseAll);
+  const server = await startNats();
+  const tap = await NatsTap.start(server.port);
+  let resets = 0;
+  tap.intercept = ({ subject }) => subject.includes(".CONSUMER.RESET.") && ++resets === 1;
+  const { http } = await serve({ NATS_URL: tap.url });
+  const client = jetstream(await server.connect());
+  await (await client.jetstreamManager()).streams.add({ name: "EVENTS", subjects: ["events.>"] });
+  await client.publish("events.k", "kept");
+  const more = { ...EVENTS, "src-stream": "EVENTS", "src-consumer": "c", "reconnect-delay": 0 };
+  await define(http, "s", fromNats("events.>", "events", more));
+  await expect.poll(stateOf(http, "s")).toMatchObject({ state: "running", forwarded: 1 });
+  expect(resets).toBeGreaterThan(1);
 });
