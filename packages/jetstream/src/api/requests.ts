@@ -209,7 +209,9 @@ export class Requests {
     const messages: Msg[] = [];
     while (messages.length < count) {
       const batch = Math.min(count - messages.length, this.#maxPullMessages, MAX_PULL_MESSAGES);
-      const pulled = await this.#pullBatch(verb, batch);
+      // A cluster confirms a new consumer before every server knows its subjects.
+      const isUnheard = (error: unknown): boolean => hasCode(error, Code.noResponders);
+      const pulled = await this.#retry(FIRST_ATTEMPT_MS, isUnheard, () => this.#pullBatch(verb, batch));
       for (const message of pulled) messages.push(message);
       if (pulled.length < batch && batch <= this.#maxPullMessages) break;
     }
