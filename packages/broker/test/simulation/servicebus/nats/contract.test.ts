@@ -4,6 +4,7 @@
 import { quietLog } from "@amqp/harness/fake.ts";
 import { startNats } from "@amqp/harness/nats/server.ts";
 import { type Delivery, Fetch } from "@amqp/jetstream/internal";
+import { compareVersions } from "@amqp/util";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -46,8 +47,9 @@ const schedule = (id: string, inMs: number) =>
 async function open(dial: () => Promise<NatsConnection>) {
   const quiet = () => undefined;
   const log = quietLog;
+  const publishing = await dial();
   const store = new Store({
-    publishing: await dial(),
+    publishing,
     delivering: await dial(),
     stream: "SB",
     maxBytes: 100_000,
@@ -60,6 +62,7 @@ async function open(dial: () => Promise<NatsConnection>) {
   const write = (...messages: NewMessage[]) => store.append(messages, { kind: "record" });
   const pull = new Fetch<Delivery>((sink) => consumers.pull("q", sink), quiet);
   return {
+    version: `${publishing.info?.version}`,
     store,
     consumers,
     write,
@@ -174,7 +177,8 @@ const CONTRACT: Record<string, (nats: Awaited<ReturnType<typeof open>>) => Promi
     await expect.poll(() => consumers.pendingRange("q")).toMatchObject({ first: 2, last: 2 });
     expect(await available()).toEqual([]);
   },
-  async "a purge makes only the consumer of its subject forget NAKs"({
+  async "a purge makes only the consumer of its subject forget NAKs, and none since 2.15.4"({
+    version,
     store,
     consumers,
     write,
@@ -185,7 +189,7 @@ const CONTRACT: Record<string, (nats: Awaited<ReturnType<typeof open>>) => Promi
     await write(message(RECORD));
     for (const [subject, below, expected] of [
       [RECORD, 4, ["2:2"]],
-      [QUEUE, 2, []],
+      [QUEUE, 2, compareVersions(version, "2.15.4") < 0 ? [] : ["2:3"]],
     ] as const) {
       consumers.nak(second, 0, Number.POSITIVE_INFINITY);
       await consumers.flush("q");
