@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
+import { compareVersions } from "@amqp/util";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -152,7 +153,7 @@ test.for([0, 100])(
   "an unacknowledged first message stays when its consumer counts a deleted one, as after a kill of the server, beside %i idle queues",
   async (idle, { skip }) => {
     const observer = await connect({ servers: server.url });
-    const notices = `${observer.info?.version}`.localeCompare("2.15.4", "en", { numeric: true }) >= 0;
+    const notices = compareVersions(`${observer.info?.version}`, "2.15.4") >= 0;
     await observer.close();
     skip(notices, "since nats-server 2.15.4, a purge cannot leave a consumer in this state");
     const { broker } = rig;

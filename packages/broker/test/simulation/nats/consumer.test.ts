@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { randomOf } from "@amqp/harness/random.ts";
 import { Fetch } from "@amqp/jetstream/internal";
+import { compareVersions } from "@amqp/util";
 import { expect, it } from "vitest";
 import type { ConsumerState, PulledMessage } from "../../../../core/src/ports/jetstream.ts";
 import { setStage } from "../../../../core/test/queue/stage.ts";
@@ -42,7 +43,7 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
   ];
   const other = await site.connect();
   // The simulation assumes the worse behaviour of the earlier servers.
-  const purgeKeepsNaks = `${other.info?.version}`.localeCompare("2.15.4", "en", { numeric: true }) >= 0;
+  const purgeKeepsNaks = compareVersions(`${other.info?.version}`, "2.15.4") >= 0;
   const settle = async (sequence: number, how: string) => {
     other.publish(`$JS.ACK.AMQP.${name}.1.${base + sequence}.${model.state.deliveredSequence}.0.0`, how);
     await other.flush();
