@@ -4,12 +4,10 @@
  * each package, the tarball that would be published (publint, are-the-types-wrong, its licence). Every check runs even
  * when an earlier one failed, so that one run names all there is to do.
  */
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { step } from "./child.mjs";
-import { packageFolders, turbo } from "./workspace.mjs";
+import { packageFolders, tarballOf, turbo } from "./workspace.mjs";
 
 /** @typedef {(what: string, command: string, ...args: string[]) => Promise<void>} Pass runs one check */
 
@@ -61,15 +59,9 @@ export async function published(pass) {
   for (const folder of packageFolders()) {
     const path = fileURLToPath(folder);
     const name = basename(path);
-    const packed = mkdtempSync(join(tmpdir(), "amqp-pack-"));
-    try {
-      await pass(`pack ${name}`, "pnpm", "--dir", path, "pack", "--pack-destination", packed);
-      const tarball = readdirSync(packed).map((file) => join(packed, file))[0] ?? path;
-      await pass(`publint ${name}`, "pnpm", "exec", "publint", "run", tarball, "--strict");
-      await pass(`attw ${name}`, "pnpm", "exec", "attw", tarball, "--profile", "esm-only");
-      await pass(`licence of ${name}`, "tar", "-tf", tarball, "package/LICENSE");
-    } finally {
-      rmSync(packed, { recursive: true, force: true });
-    }
+    const tarball = tarballOf(path);
+    await pass(`publint ${name}`, "pnpm", "exec", "publint", "run", tarball, "--strict");
+    await pass(`attw ${name}`, "pnpm", "exec", "attw", tarball, "--profile", "esm-only");
+    await pass(`licence of ${name}`, "tar", "-tf", tarball, "package/LICENSE");
   }
 }

@@ -3,13 +3,13 @@
 // For the packages' own tests: that it brings its types, runs, and that the examples of its README work as pasted.
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { temporaryFolder } from "../e2e/harness/owned.ts";
 import { writeOverrides } from "./release.mjs";
+import { packPackages, tarballOf } from "./workspace.mjs";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 const TSC = join(dirname(createRequire(import.meta.url).resolve("typescript/package.json")), "bin", "tsc");
@@ -115,18 +115,9 @@ export class Packed {
   }
 }
 
-const tarballs: Map<string, string> = new Map();
-
-/** Packs each package once in this process. */
-function tarballOf(source: string): string {
-  const cwd = resolve(source);
-  const known = tarballs.get(cwd);
-  if (known !== undefined) return known;
-  const folder = temporaryFolder("amqp-tarball");
-  execFileSync("pnpm", ["pack", "--pack-destination", folder], { cwd, stdio: "pipe" });
-  const tarball = join(folder, ...readdirSync(folder));
-  tarballs.set(cwd, tarball);
-  return tarball;
+/** Vitest calls this once, before the files that install packages. */
+export function setup(): Promise<void> {
+  return packPackages(process.env);
 }
 
 interface Manifest {

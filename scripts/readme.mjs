@@ -181,7 +181,7 @@ if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.a
   const load = (path) => import(new URL(`../${path}`, import.meta.url).href);
   const { notImplemented } = await load("packages/broker/dist/index.js");
   const { SETTINGS } = await load("apps/gateway/dist/index.js");
-  const { DIFFERENCES } = await load("e2e/spec/differences.ts");
+  const { DIFFERENCES } = await load("e2e/harness/differences.ts");
   const { ROUTES } = await load("packages/admin/src/http/management/routes/routes.ts");
   const { RABBITMQ_PLUGINS: plugins } = await load("packages/admin/src/rabbitmq-plugins.ts");
   const { program } = await load("apps/gateway/src/cli/program.ts");

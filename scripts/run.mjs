@@ -11,7 +11,7 @@ import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
 import { checkNodeVersion, toolchain } from "./toolchain.mjs";
 import { raiseVersion } from "./version.mjs";
-import { buildPackages, bundlePackages, installPackages, installRuntime, turbo } from "./workspace.mjs";
+import { buildPackages, bundlePackages, installPackages, installRuntime, packPackages, turbo } from "./workspace.mjs";
 
 const node = process.execPath;
 const VITEST = ["node_modules/vitest/vitest.mjs", "run", "--reporter=default", "--reporter=./scripts/totals.ts"];
@@ -29,12 +29,9 @@ const verbs = {
     return run(node, [program, ...args], { cwd, env, forwardInterrupt: true });
   },
 
-  /** The quick tests. A path also finds integration tests: `npm test -- packages/core`. */
+  /** The quick tests. With a path, all of the gate's tests there: `npm test -- packages/core`. */
   test: (tools) =>
-    test(tools, tools.args.every((arg) => arg.startsWith("-")) ? "--project=quick*" : "--project=!slow*"),
-
-  /** The other tests that need neither outages nor foreign clients. */
-  "test:integration": (tools) => test(tools, "--project=integration*"),
+    test(tools, tools.args.every((arg) => arg.startsWith("-")) ? "--project=quick*" : "--project=!long*"),
 
   /** The tests of each package whose files have changed since they last passed. The arguments go to turbo. */
   async "test:packages"({ env, args }) {
@@ -44,11 +41,12 @@ const verbs = {
     });
   },
 
-  /** Only the tests named *.slow.test.ts, and of the most expensive ones a sample. */
-  "test:slow": (tools) => test(tools, "--project=slow*"),
-
-  /** Every test, with every variant: `npm run test:all`. */
-  "test:all": (tools) => test({ ...tools, env: { ...tools.env, AMQP_FULL: "1" } }),
+  /** The files named *.long.test.ts: all of them, those of a path, or those of one `--project`. */
+  "test:long": ({ env, args }) =>
+    test(
+      { env: { ...env, AMQP_LONG: "1" }, args },
+      ...(args.some((arg) => arg.startsWith("--project")) ? [] : ["--project=long*"]),
+    ),
 
   /** One scenario a file, the same on RabbitMQ: `npm run bench -- <scenario>`. */
   async bench({ env, args }) {
@@ -61,6 +59,7 @@ const verbs = {
   /** What CI refuses besides failing tests: format and lint, types, and packages that would publish broken. */
   async check({ env }) {
     await buildPackages(env);
+    await packPackages(env);
     return check(withCompileCache(env), lint, types, reports, published);
   },
 
@@ -97,7 +96,7 @@ const verbs = {
   "release:version": ({ env }) => raiseVersion(env),
 
   /** What the documents show: commands, programs, configuration, diagrams. */
-  "docs:test": (tools) => test(tools, "readme", "docs.test", "runbook", "examples", "pack.slow.test"),
+  "docs:test": (tools) => test(tools, "readme", "docs.test", "runbook", "examples", "pack.long.test"),
 };
 
 /**

@@ -1,16 +1,14 @@
 /**
  * A vitest reporter that closes the run with one plain line, `N passed, N failed, N skipped`, for CI's log and for who
- * greps it. Before it stand the most expensive files and folders, and a line for each test that failed or passed only
- * when it was run again. A run that found no test, or a file that could not be loaded, counts as failed.
+ * greps it. Before it stand the most expensive files and folders, and a line for each test that failed.
+ * A run that found no test, or a file that could not be loaded, counts as failed.
  */
 import type { Reporter, TestCase, TestModule } from "vitest/node";
-import { SAMPLE } from "../e2e/harness/full-run.ts";
-import { recordCosts } from "./costs.ts";
 
 /** So many of the most expensive files are named, where a run has more. AMQP_TEST_COSTS=1 names all. */
 const LISTED_FILES = 10;
-/** Costs are added up for folders such as `e2e/faults/cluster`. */
-const FOLDER_DEPTH = 3;
+/** Costs are added up for folders such as `e2e/cluster`. */
+const FOLDER_DEPTH = 2;
 
 interface Cost {
   readonly name: string;
@@ -34,9 +32,8 @@ export default class Totals implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
-    if (process.env.AMQP_TEST_COSTS === "1") record(modules);
     const count = { passed: 0, failed: unhandled.length, skipped: 0, pending: 0 };
-    const lines = [...costs(modules), `AMQP_SAMPLE=${SAMPLE} repeats this run's sample of the expensive tests`];
+    const lines = costs(modules);
     for (const error of unhandled as readonly UnhandledError[])
       printErrors(`no test, during ${error.VITEST_TEST_PATH} > ${error.VITEST_TEST_NAME}`, [error]);
     for (const { message } of unhandled as readonly Partial<Error>[])
@@ -48,13 +45,13 @@ export default class Totals implements Reporter {
         const result = test.result();
         count[result.state] += 1;
         if (result.state === "skipped" && result.note) lines.push(`skipped, ${result.note}: ${nameOf(test)}`);
-        if (result.state === "failed") lines.push(`failed: ${nameOf(test)}`);
-        if (test.diagnostic()?.flaky === true) lines.push(`passed only when run again: ${nameOf(test)}`);
+        if (result.state === "failed")
+          lines.push(`failed: ${nameOf(test)}: ${result.errors[0]?.message.split("\n", 1)}`);
       }
     }
     if (count.passed + count.failed + count.skipped === 0) {
       process.exitCode = 1;
-      lines.push("no test found; `npm test` leaves out the files named *.slow.test.ts, `npm run test:all` does not");
+      lines.push("no test found; `npm test` leaves out the files named *.long.test.ts, `npm run test:long` runs them");
     }
     lines.push(`${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped`);
     // In the next turn, after the other reporters' own last lines.
@@ -72,16 +69,6 @@ function costOf(module: TestModule): Cost {
     cpu: (module.meta() as { readonly cpuSeconds?: number }).cpuSeconds ?? 0,
     wall: module.diagnostic().duration / 1000,
   };
-}
-
-/** Records the costs of the slow files that passed. A failed or filtered file has not had its usual cost. */
-function record(modules: readonly TestModule[]): void {
-  const measured = modules
-    .filter((module) => module.state() === "passed" && module.project.globalConfig.testNamePattern === undefined)
-    .map(costOf)
-    .filter(({ name }) => name.endsWith(".slow.test.ts"));
-  if (measured.length > 0)
-    recordCosts(".", Object.fromEntries(measured.map(({ name, cpu, wall }) => [name, [cpu, wall]])));
 }
 
 function costs(modules: readonly TestModule[]): string[] {

@@ -1,5 +1,7 @@
 /** Installs the workspace's packages from the lockfile, and builds them in dependency order. */
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { basename, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { root, step } from "./child.mjs";
 import { fingerprint, stamp, stamped, unstamp } from "./stamp.mjs";
 
@@ -14,6 +16,7 @@ export const SHIPPED = ["--filter", "./packages/*", "--filter", "./apps/gateway"
 export const BUILT = ["--filter", "amqp", "--filter", "./apps/console", ...SHIPPED];
 /** pnpm's options for what `npm start` needs: the gateway's dependencies, and the page's, which include the bundler. */
 const RUNTIME = ["--prod", "--filter", "./apps/console", ...SHIPPED];
+const TARBALLS = fileURLToPath(new URL("node_modules/.cache/tarballs", root));
 const CONSOLE = new URL("apps/console/", root);
 
 /** The folders of the packages that are published, as URLs. */
@@ -100,6 +103,24 @@ export function buildPackages(env) {
  */
 export function turbo(...tasks) {
   return ["exec", "turbo", "run", ...tasks, "--output-logs=errors-only", "--log-prefix=none", "--no-update-notifier"];
+}
+
+/**
+ * Packs the built packages as they would be published, for the checks and the tests of installations.
+ * @param {NodeJS.ProcessEnv} env
+ */
+export function packPackages(env) {
+  rmSync(TARBALLS, { recursive: true, force: true });
+  return step("packing", "pnpm", [...SHIPPED, "pack", "--pack-destination", TARBALLS], env, { quiet: true });
+}
+
+/**
+ * The path of the tarball that `packPackages` has made of the package in this folder.
+ * @param {string} folder
+ */
+export function tarballOf(folder) {
+  const { version } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+  return join(TARBALLS, `amqp-${basename(folder)}-${version}.tgz`);
 }
 
 /**

@@ -7,15 +7,26 @@ permissions:
   contents: read
 jobs:
   long:
+    strategy:
+      fail-fast: false
+      matrix:
+        run:
+          - .ci/long gate
+          - .ci/long simulation
+          - .ci/long torture
+          - .ci/long faults
+          - .ci/long clients
+          - .ci/long operations
+          - .ci/long packaging
+          - .ci/long planted
+          - .ci/clients && .ci/coverage
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 90
     # .ci/clients needs Debian, and power cuts mount a disk image.
     container:
       image: node:26-bookworm
       options: --privileged
       volumes: ["/dev:/dev"]
-    env:
-      AMQP_CLIENTS_REQUIRED: "1"
     steps:
       - uses: actions/checkout@v7
         with:
@@ -28,21 +39,9 @@ jobs:
           create-args: gcc=16 go-nocgo=1.27 maven=3.10 openjdk=25 pip python=3.15
       - run: echo "$MAMBA_ROOT_PREFIX/envs/languages/bin" >>"$GITHUB_PATH"
       - run: git config --global --add safe.directory '*'
-      - run: bash .ci/clients
-      - run: .ci/long
-      - run: .ci/coverage
-        if: ${{ !cancelled() }}
+      - run: ${{ matrix.run }}
       - uses: actions/upload-artifact@v6
-        if: ${{ !cancelled() }}
+        if: ${{ !cancelled() && contains(matrix.run, 'coverage') }}
         with:
           name: coverage
           path: coverage
-  newest-nats:
-    runs-on: ubuntu-latest
-    timeout-minutes: 180
-    steps:
-      - uses: actions/checkout@v7
-      - uses: actions/setup-node@v6
-        with:
-          node-version: "26"
-      - run: .ci/newest-nats

@@ -1,7 +1,7 @@
 // The longest pause of each client while a NATS server restarts: node bench/scaling/restart.ts [ROUNDS] [SIGNAL]
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { SteadyClients, startGateways } from "../../e2e/faults/cluster/steady-clients.ts";
+import { SteadyClients, startGateways } from "../../e2e/cluster/steady-clients.ts";
 import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";

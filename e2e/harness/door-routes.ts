@@ -1,4 +1,4 @@
-// Every HTTP route of the gateway, with what it needs. doors.slow.test.ts tries each row.
+// Every HTTP route of the gateway, with what it needs. doors.test.ts tries each row.
 
 /** Need no login. */
 export const OPS_ROUTES: readonly string[] = [
@@ -10,7 +10,7 @@ export const OPS_ROUTES: readonly string[] = [
 ];
 export const PAGE_FILES: readonly string[] = ["/", "/page.js", "/sign-on.js", "/page.css", "/icon.svg", "/notices.txt"];
 
-/** Exists only with the development identity, and needs its secret: development-identity.slow.test.ts tries it. */
+/** Exists only with the development identity, and needs its secret: development-identity.test.ts tries it. */
 export const IDENTITY_ROUTE = "/msi/token";
 
 /** Exists only with single sign-on, and needs a provider's code or refresh token: token-requests.test.ts tries it. */

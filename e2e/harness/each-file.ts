@@ -11,6 +11,7 @@ import { checkAssertions, closeBooks, leftByClients } from "./books.ts";
 import { cpuSeconds } from "./cpu-time.ts";
 import { checkFakes } from "./fake.ts";
 import { takeLastError } from "./gateways/gateway.ts";
+import { SEED } from "./long-run.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
 import { beginTest } from "./platform.ts";
@@ -31,7 +32,7 @@ transport.setupHandlers = function () {
   this.setupOwnHandlers();
 };
 
-fc.configureGlobal({ seed: Number(process.env.AMQP_PROPERTY_SEED ?? 1326) });
+fc.configureGlobal({ seed: SEED });
 
 beforeEach(beginTest);
 afterEach(async ({ task }) => {

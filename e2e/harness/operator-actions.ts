@@ -37,8 +37,8 @@ export const OTHER_COMMANDS: readonly string[] = [
 
 /** These need another broker or an empty one, and have their rows in these files. */
 export const COMMANDS_ELSEWHERE: Readonly<Record<string, string>> = {
-  migrate: "operations/migration/migrate.slow.test.ts",
-  restore: "operations/cli/backup.slow.test.ts",
+  migrate: "migration/migrate.long.test.ts",
+  restore: "cli/backup.test.ts",
 };
 
 const WORK = "queues/$V/work";

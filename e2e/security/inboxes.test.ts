@@ -1,9 +1,9 @@
 // NATS applications may subscribe to _INBOX.>, so nothing of the gateway's own may travel there.
 import { afterAll, expect, it } from "vitest";
-import { openSite } from "../crosswire/routes/site.ts";
+import { runCommand } from "../harness/gateways/command.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
-import { runCommand } from "../operations/cli/run.ts";
+import { openSite } from "../nats-apps/routes/site.ts";
 
 afterAll(releaseAll);
 

@@ -5,17 +5,17 @@ import { promisify } from "node:util";
 import { jetstream } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterEach, expect, it } from "vitest";
-import { caller, doubler } from "../crosswire/call-fixtures.ts";
 import { blocks } from "../docs/readme/documents.ts";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
 import { bootGateway } from "../harness/gateways/booted.ts";
+import { runCommand } from "../harness/gateways/command.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { app, consumer, DocumentedNats, publisher } from "../harness/nats/documented-nats.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { ownStop, releaseAll } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
-import { runCommand } from "../operations/cli/run.ts";
+import { caller, doubler } from "../shovels/call-fixtures.ts";
 
 const ADMIN = { user: "admin", password: "secret" };
 /** The body of a message that no NATS user may see. A stored user's record has its name in it too. */

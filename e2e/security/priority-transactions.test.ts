@@ -1,12 +1,12 @@
 // The gateway's NATS login stores a transaction that touches a priority level. The client still needs the rights for
 // its other parts.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { openSite, type Site } from "../crosswire/routes/site.ts";
 import { drain } from "../harness/amqplib/drain.ts";
 import { DocumentedNats } from "../harness/nats/documented-nats.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
 import { Transactor } from "../harness/transactor.ts";
+import { openSite, type Site } from "../nats-apps/routes/site.ts";
 
 const limited = { user: "limited", password: "limited" };
 const CONSUMED = ["urgent", "recorded", "unrecorded"];

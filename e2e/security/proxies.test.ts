@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { type ChannelModel, connect } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
+import { missingHaproxy, startHaproxy } from "../deployment/haproxy.ts";
 import { Authority, missingOpenssl } from "../harness/authority.ts";
 import { startProxy } from "../harness/faults/proxy.ts";
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { needs } from "../harness/platform.ts";
-import { missingHaproxy, startHaproxy } from "../operations/deployment/haproxy.ts";
 
 afterAll(releaseAll);
 

@@ -1,5 +1,5 @@
 /**
- * Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/operations/cli tests
+ * Which streams a backup has, and gateways that start in the middle of a backup or restore. e2e/cli tests
  * the commands.
  */
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 // The troubles that rest on counters, whose tests reach inside the gateway. The others are in
-// e2e/operations/monitoring/remedies.slow.test.ts.
+// e2e/monitoring/remedies.long.test.ts.
 
 import { channelOf, login, publish } from "@amqp/harness/amqplib/logins.ts";
 import { checkLogged } from "@amqp/harness/fake.ts";

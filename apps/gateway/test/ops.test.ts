@@ -1,6 +1,6 @@
 /**
  * The port of health checks and metrics where it cannot be had: one that nobody named is done without, one that was
- * named is an error. What it answers is tested in e2e/operations/monitoring.
+ * named is an error. What it answers is tested in e2e/monitoring.
  */
 import { createServer } from "node:net";
 import { describe, expect, it } from "vitest";

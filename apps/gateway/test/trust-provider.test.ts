@@ -1,4 +1,4 @@
-/** e2e/security/logins/guides.slow.test.ts has the provider's effect on clients. */
+/** e2e/security/logins/guides.test.ts has the provider's effect on clients. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -3,12 +3,12 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import type { ConsumeMessage } from "amqplib";
 import { connectAsync } from "mqtt";
 import { afterAll, expect, it } from "vitest";
-import { serve } from "../../crosswire/shovels/site.ts";
 import { freePort } from "../../harness/free-ports.ts";
+import { runCommand } from "../../harness/gateways/command.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { ownStop, releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
-import { runCommand } from "../../operations/cli/run.ts";
+import { serve } from "../../shovels/site.ts";
 import { blocks } from "../readme/documents.ts";
 
 afterAll(releaseAll);

@@ -4,12 +4,11 @@ import { execFile, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { numbered, openSite, type Site, take } from "../../crosswire/routes/site.ts";
 import { drain } from "../../harness/amqplib/drain.ts";
-import { sample } from "../../harness/full-run.ts";
 import { BIN } from "../../harness/gateways/gateway.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { endProcess, own, ownStop, releaseAll } from "../../harness/owned.ts";
+import { numbered, openSite, type Site, take } from "../../nats-apps/routes/site.ts";
 import { blocks } from "../readme/documents.ts";
 
 const { NATS_CLI_BIN } = process.env;
@@ -24,7 +23,7 @@ function block(text: string): string {
   return found.code;
 }
 
-describe.each(sample([1, 3], 1))("on %i NATS servers", (servers) => {
+describe.each([1, 3])("on %i NATS servers", (servers) => {
   let site: Site;
   let env: Record<string, string> = {};
   const natsUrl = () => env.NATS_URL?.split(",")[0] ?? site.gateway.natsUrl;

@@ -9,7 +9,7 @@ import { KINDS } from "../../../packages/admin/src/health/troubles.ts";
 import { ROUTES } from "../../../packages/admin/src/http/management/routes/routes.ts";
 import { RABBITMQ_PLUGINS } from "../../../packages/admin/src/rabbitmq-plugins.ts";
 import { DOCUMENTS, withTables } from "../../../scripts/readme.mjs";
-import { DIFFERENCES } from "../../spec/differences.ts";
+import { DIFFERENCES } from "../../harness/differences.ts";
 
 const code = {
   refusals: notImplemented(),

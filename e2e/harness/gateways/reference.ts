@@ -7,7 +7,7 @@ export const REFERENCE_URL: string | undefined = process.env.AMQP_REFERENCE_URL 
 export const isReference: boolean = REFERENCE_URL !== undefined;
 
 /**
- * The gateways of this test file have the RabbitMQ profile: vitest.config.ts runs most of e2e/spec a second time with
+ * The gateways of this test file have the RabbitMQ profile: vitest.config.ts runs some folders of e2e a second time with
  * it.
  */
 export function hasProfile(): boolean {

@@ -1,5 +1,5 @@
 // The broker under test: the gateway that all test files share, or the reference that AMQP_REFERENCE_URL names.
-// Every file of e2e/spec asks here; the same test then states what either must do. A test leaves nothing behind, and
+// The tests of a healthy broker ask here; the same test then states what either must do. A test leaves nothing behind, and
 // looks at nothing but its own queues and exchanges.
 import { afterAll, beforeAll, inject } from "vitest";
 import { type BootedGateway, bootGateway } from "./booted.ts";

@@ -1,6 +1,6 @@
 // Bindings are intervals: whatever is bound, unbound, published, taken, given back, deleted and declared again, a queue
 // holds exactly what AMQP says. The same histories run on RabbitMQ where AMQP_REFERENCE_URL names one. This is the
-// first of the histories; bindings.slow.test.ts has more.
+// first of the histories; bindings.long.test.ts has more.
 import { describe, expect, it } from "vitest";
 import { ownTarget, target } from "../../harness/gateways/target.ts";
 import { untilStreamEmpty } from "../../harness/nats/client.ts";

@@ -1,5 +1,5 @@
 // The runs of the torture test. setup.test.ts checks that they cover the dimensions, so a new value may need another
-// seed. `.ci/run` takes the first ones of each list, which have every kind of fault.
+// seed.
 import type { FaultKind } from "./faults/faults.ts";
 import type { RunOptions } from "./faults/schedule.ts";
 

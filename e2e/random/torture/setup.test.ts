@@ -1,4 +1,4 @@
-// The drawing of setups, and the coverage of the seeds of a full run.
+// The drawing of setups, and the coverage of the seeds of the torture test.
 import { expect, it } from "vitest";
 import { AMQP_RUNS, SERVICE_BUS_RUNS } from "./seeds.ts";
 import { DIMENSIONS, describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS, type Setup } from "./setup.ts";
@@ -6,22 +6,19 @@ import { DIMENSIONS, describeSetup, drawSetup, SERVICE_BUS_DIMENSIONS, type Setu
 const setups = AMQP_RUNS.map((run) => drawSetup(DIMENSIONS, run));
 const serviceBusSetups = SERVICE_BUS_RUNS.map((run) => drawSetup(SERVICE_BUS_DIMENSIONS, run));
 
-it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("a full run covers the dimension %s", (name) => {
+it.each(Object.keys(DIMENSIONS) as (keyof Setup)[])("the runs cover the dimension %s", (name) => {
   // Counts are covered by the thresholds that they exceed: for queues, the page sizes.
   const thresholds = { parkedQueues: [0, 256, 1_024], spareServers: [0] }[name as string];
   const kind = (value: unknown): unknown => (thresholds ? thresholds.findLast((size) => Number(value) > size) : value);
   expect(new Set(setups.map((setup) => kind(setup[name])))).toEqual(new Set(DIMENSIONS[name].map(kind)));
 });
 
-it.each(["namespace", "settle", "storage", "outage"] as const)(
-  "a full run covers Service Bus's dimension %s",
-  (name) => {
-    const drawn = serviceBusSetups.map((setup) => setup[name]);
-    expect(new Set(drawn)).toEqual(new Set(SERVICE_BUS_DIMENSIONS[name]));
-  },
-);
+it.each(["namespace", "settle", "storage", "outage"] as const)("the runs cover Service Bus's dimension %s", (name) => {
+  const drawn = serviceBusSetups.map((setup) => setup[name]);
+  expect(new Set(drawn)).toEqual(new Set(SERVICE_BUS_DIMENSIONS[name]));
+});
 
-it("a full run covers Service Bus under partitions", () => {
+it("the runs cover Service Bus under partitions", () => {
   expect(serviceBusSetups.map(({ serverFault }) => serverFault)).toContain("partition");
 });
 

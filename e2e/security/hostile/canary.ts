@@ -1,10 +1,10 @@
 // A well-behaved client beside an attack: it publishes, is confirmed, consumes and acknowledges all the time, and its
 // slowest round trip is remembered. Every hostile test runs one: other connections must be unharmed.
 import { afterAll, beforeAll, expect } from "vitest";
-import { declare } from "../../faults/durability/load.ts";
 import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { ownTime } from "../../harness/own-time.ts";
 import { until } from "../../harness/patience.ts";
+import { declare } from "../../harness/raw-load.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
 
 /** A canary that sings. */

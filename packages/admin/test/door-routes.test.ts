@@ -1,4 +1,4 @@
-/** Every HTTP route has a row in the table that e2e/security/doors.slow.test.ts tries. */
+/** Every HTTP route has a row in the table that e2e/security/doors.test.ts tries. */
 
 import { MANAGEMENT_ROUTES, PAGE_FILES, type SERVICE_BUS_ROUTES } from "@amqp/harness/door-routes.ts";
 import { expect, expectTypeOf, it } from "vitest";

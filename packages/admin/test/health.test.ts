@@ -1,4 +1,4 @@
-/** The thresholds of the health model. e2e/operations/monitoring/health.slow.test.ts causes the real troubles. */
+/** The thresholds of the health model. e2e/monitoring/health.long.test.ts causes the real troubles. */
 
 import type { StreamStorage } from "@amqp/broker/managed";
 import { fake } from "@amqp/harness/fake.ts";

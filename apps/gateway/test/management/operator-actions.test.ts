@@ -1,4 +1,4 @@
-// The table of operators' actions, which e2e/operations/management/actions.slow.test.ts runs, is complete.
+// The table of operators' actions, which e2e/management/actions.test.ts runs, is complete.
 import { existsSync } from "node:fs";
 import { COMMANDS_ELSEWHERE, OTHER_COMMANDS, REQUEST, ROWS } from "@amqp/harness/operator-actions.ts";
 import { expect, it } from "vitest";

@@ -1,4 +1,4 @@
-// The scenario of ../amqp10.slow.test.ts.
+// The scenario of ../amqp10.long.test.ts.
 import com.rabbitmq.client.amqp.*;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import java.util.concurrent.CompletableFuture;

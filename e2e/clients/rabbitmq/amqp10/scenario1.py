@@ -1,4 +1,4 @@
-"""The scenario of ../amqp10.slow.test.ts, with version 1 of the client."""
+"""The scenario of ../amqp10.long.test.ts, with version 1 of the client."""
 import sys
 
 from rabbitmq_amqp_python_client import (

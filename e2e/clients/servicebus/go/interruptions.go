@@ -1,4 +1,4 @@
-// The steps of ../interruptions.slow.test.ts. Each line of the input names one, and each step prints one line.
+// The steps of ../interruptions.long.test.ts. Each line of the input names one, and each step prints one line.
 package main
 
 import (

@@ -9,9 +9,9 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { connect } from "amqplib";
+import { Production } from "../../../deployment/production.ts";
 import { own, releaseAll } from "../../../harness/owned.ts";
 import { until } from "../../../harness/patience.ts";
-import { Production } from "../../../operations/deployment/production.ts";
 import { prepareCommand } from "../command.ts";
 import { APP_KEY, declare, open } from "./clients.ts";
 

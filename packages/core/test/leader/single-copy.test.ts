@@ -1,6 +1,6 @@
 /**
  * Queues whose consumer is in the memory of one NATS server. One real server plays
- * one of several here; e2e/faults/cluster kills real ones.
+ * one of several here; e2e/cluster kills real ones.
  */
 
 import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";

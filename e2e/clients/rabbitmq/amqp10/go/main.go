@@ -1,4 +1,4 @@
-// The scenario of ../../amqp10.slow.test.ts.
+// The scenario of ../../amqp10.long.test.ts.
 package main
 
 import (
