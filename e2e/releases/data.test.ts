@@ -41,7 +41,7 @@ function inEachPlace(releases: readonly string[]) {
 }
 
 it.for(inEachPlace(RELEASES))("opens the queues of release %s %s", async ([release, , open], context) => {
-  const client = await amqp.connect((await open(unpack(release), {}, context)).url);
+  const client = await amqp.connect((await open(unpack(release), {}, context, release)).url);
   const channel = await client.createConfirmChannel();
   const drain = async (queue: string, count: number): Promise<GetMessage[]> => {
     const messages: GetMessage[] = [];
@@ -93,7 +93,7 @@ const WITH_SERVICE_BUS = RELEASES.filter((release) => release !== "9eef273");
 const ENTITY_CASES = inEachPlace(WITH_SERVICE_BUS).filter(([, place]) => !place.includes("AMQP_AUTH"));
 
 it.for(ENTITY_CASES)("opens the Service Bus entities of release %s %s", async ([release, , open], context) => {
-  const address = connectionString((await open(unpack(release), serviceBusEnv(), context)).port);
+  const address = connectionString((await open(unpack(release), serviceBusEnv(), context, release)).port);
   const client = connect(address);
   // A separate client, because a client continues to peek where it stopped.
   const jobs = connect(address).createReceiver("jobs");

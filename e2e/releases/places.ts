@@ -10,7 +10,12 @@ import { type NatsOptions, startNats } from "../harness/nats/server.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 import { logOf, MIB, smallDisk } from "../harness/sites/site.ts";
 
-type Place = (dataDir: string, env: Record<string, string>, context: TestContext) => Promise<BootedGateway>;
+type Place = (
+  dataDir: string,
+  env: Record<string, string>,
+  context: TestContext,
+  release: string,
+) => Promise<BootedGateway>;
 
 async function serve(options: BootOptions): Promise<BootedGateway> {
   const gateway = await bootGateway(options);
@@ -24,11 +29,18 @@ async function startServer(options: NatsOptions): Promise<string> {
   return nats.url;
 }
 
+/** The releases that wrote the format of this program. */
+const OF_THIS_FORMAT = ["2259e03e"];
+
+function expectMigration(gateway: BootedGateway, release: string): void {
+  expect(logOf(gateway).includes("now has format"), "the start has migrated").toBe(!OF_THIS_FORMAT.includes(release));
+}
+
 export const PLACES = {
   "on the embedded server": (dataDir, env) => serve({ dataDir, env }),
 
   // The backup copies the data unmigrated.
-  "on three servers": async (storeDir, env) => {
+  "on three servers": async (storeDir, env, _, release) => {
     const [NATS_URL, cluster] = await Promise.all([startServer({ storeDir }), NatsCluster.start()]);
     onTestFinished(() => cluster.stop());
     const backup = join(temporaryFolder("backup"), "old");
@@ -36,7 +48,7 @@ export const PLACES = {
     const restored = await runCommand(["restore", backup, "--stream-replicas", "3"], { NATS_URL: cluster.urls });
     expect(restored.code, restored.err).toBe(0);
     const gateway = await serve({ env: { ...env, NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
-    expect(logOf(gateway)).toContain("now has format");
+    expectMigration(gateway, release);
     return gateway;
   },
 
@@ -50,14 +62,14 @@ export const PLACES = {
   },
 
   // The room returns after the migration, because the tests also publish.
-  "after a start on a full disk": async (folder, env, context) => {
+  "after a start on a full disk": async (folder, env, context, release) => {
     const dataDir = await smallDisk(context);
     cpSync(folder, dataDir, { recursive: true });
     const { bavail, bsize } = statfsSync(dataDir);
     const filler = join(dataDir, "../filler");
     expect(spawnSync("fallocate", ["-l", `${bavail * bsize - MIB}`, filler]).status).toBe(0);
     const first = await bootGateway({ dataDir, env });
-    expect(logOf(first)).toContain("now has format");
+    expectMigration(first, release);
     await first.stop();
     rmSync(filler);
     return await serve({ dataDir, env });
