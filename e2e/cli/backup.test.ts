@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { ServiceBusAdministrationClient, ServiceBusClient } from "@azure/service-bus";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { type Ran, runCommand } from "../harness/gateways/command.ts";
-import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
@@ -34,7 +35,7 @@ const refused = (text: string): object => ({ code: 1, err: expect.stringContaini
 
 beforeAll(async () => {
   const dataDir = join(folder, "source");
-  const gateway = await startGateway({ dataDir, env: SETTINGS });
+  const gateway = await bootGateway({ dataDir, env: SETTINGS });
   const connection = await amqp.connect(gateway.url);
   const channel = await connection.createConfirmChannel();
   await channel.assertQueue("work");
@@ -81,7 +82,7 @@ beforeAll(async () => {
 }, TIMEOUT_MS);
 afterAll(releaseAll);
 
-async function expectAllMessages(gateway: Gateway, repeated: readonly string[] = []): Promise<void> {
+async function expectAllMessages(gateway: BootedGateway, repeated: readonly string[] = []): Promise<void> {
   const connection = await amqp.connect(gateway.url);
   const channel = await connection.createConfirmChannel();
   const last = Buffer.from("after the restore");
@@ -125,14 +126,14 @@ it("moves every message from the embedded server to three servers", { timeout: T
   for (const name of ["AMQP", "KV_amqp", "AMQP_SB"])
     await expect.poll(() => cluster.stream(name)).toMatchObject({ replicas: 3 });
   expect(await run("restore", archive, "--nats-url", cluster.urls)).toMatchObject(refused("already has AMQP, KV_amqp"));
-  const gateway = await startGateway({ env: { ...SETTINGS, NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+  const gateway = await bootGateway({ env: { ...SETTINGS, NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   await expectAllMessages(gateway);
   await gateway.stop();
 
   const [back, dataDir] = [join(folder, "back"), join(folder, "back-data")];
   expect(await run("backup", back, "--nats-url", cluster.urls)).toMatchObject(DONE);
   expect(await run("restore", back, "--data-dir", dataDir)).toMatchObject(DONE);
-  const single = await startGateway({ dataDir, env: SETTINGS });
+  const single = await bootGateway({ dataDir, env: SETTINGS });
   expect((await run("consume", "work", "-n", "1", "--vhost", "shop", "--data-dir", dataDir)).out).toContain("\nshop\n");
   await single.stop();
 });
@@ -140,7 +141,7 @@ it("moves every message from the embedded server to three servers", { timeout: T
 it("restores the backup of a running gateway", { timeout: TIMEOUT_MS }, async () => {
   const dataDir = join(folder, "live-data");
   expect(await run("restore", liveArchive, "--data-dir", dataDir)).toMatchObject(DONE);
-  const gateway = await startGateway({ dataDir, env: SETTINGS });
+  const gateway = await bootGateway({ dataDir, env: SETTINGS });
   await expectAllMessages(gateway, acknowledgedLater);
   await gateway.stop();
 });
@@ -151,7 +152,7 @@ it.each(["max_consumers: 1000", "max_file: 4GB, max_bytes_required: true"])(
     const account = `accounts { A { jetstream { ${limit} }, users: [{ user: a, password: a }] } }`;
     const nats = await startNats({ conf: `max_payload: 8MB\n${account}\nno_auth_user: a` });
     expect(await run("restore", archive, "--nats-url", nats.url)).toMatchObject(DONE);
-    const gateway = await startGateway({ env: { ...SETTINGS, NATS_URL: nats.url } });
+    const gateway = await bootGateway({ env: { ...SETTINGS, NATS_URL: nats.url } });
     await expectAllMessages(gateway);
     await gateway.stop();
     await nats.stop();
@@ -168,7 +169,7 @@ it("restores the users of a killed gateway", async () => {
   expect(await run("backup", users, "--data-dir", source)).toMatchObject({ code: 0 });
   expect(manifestOf(users)).toMatchObject({ hasUsers: true });
   expect(await run("restore", users, "--data-dir", target)).toMatchObject(DONE);
-  const restored = await startGateway({ dataDir: target, env });
+  const restored = await bootGateway({ dataDir: target, env });
   await (await amqp.connect(`amqp://reader:secret@127.0.0.1:${restored.port}`)).close();
   await expect(amqp.connect(`amqp://reader:wrong@127.0.0.1:${restored.port}`)).rejects.toThrow("403");
   await restored.stop();

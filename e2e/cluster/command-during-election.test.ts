@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
-import { startGateway } from "../harness/gateways/gateway.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { ownStop, releaseAll } from "../harness/owned.ts";
 
@@ -14,7 +14,7 @@ let cluster: NatsCluster;
 beforeAll(async () => {
   cluster = await NatsCluster.start();
   ownStop(() => cluster.stop());
-  await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+  await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
 });
 afterAll(releaseAll);
 

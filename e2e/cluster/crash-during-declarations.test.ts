@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ConfirmChannel } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll } from "../harness/owned.ts";
 
@@ -25,7 +25,7 @@ function isConfirmed(channel: ConfirmChannel, exchange: string): Promise<boolean
 
 it("a queue has what is published to it, though the NATS servers elect leaders while it is declared", async () => {
   const cluster = await NatsCluster.start();
-  const gateway = await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+  const gateway = await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   for (let kill = 0; kill < KILLS; kill++) {
     let stopping = false;
     const change = async (_: unknown, client: number): Promise<readonly string[]> => {

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { Load } from "./load.ts";
@@ -28,7 +28,7 @@ it("two accounts go on over the death of the leaders of one of them", async () =
   const path = join(temporaryFolder("amqp-accounts"), "accounts.json");
   const accounts = ACCOUNTS.map((name) => [name, { user: `gateway-${name}`, password: "g" }]);
   writeFileSync(path, JSON.stringify(Object.fromEntries(accounts)));
-  const gateway = await startGateway({
+  const gateway = await bootGateway({
     env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_AUTH: "nats", AMQP_NATS_ACCOUNTS: path },
   });
   // Each login has its own connections to NATS, to any of the servers; what one server knows the next may not know yet.

@@ -2,7 +2,7 @@
 // dies.
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { type ClusterServer, NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
@@ -24,7 +24,7 @@ type Kind = keyof typeof KINDS;
 const TRANSIENT: ReadonlySet<Kind> = new Set<Kind>(["exclusive", "transient", "reply"]);
 
 let cluster: NatsCluster;
-let gateway: Gateway;
+let gateway: BootedGateway;
 let connection: ChannelModel;
 let channel: ConfirmChannel;
 const cancelled: Set<string> = new Set();
@@ -32,7 +32,7 @@ const delivered: Map<string, string[]> = new Map();
 
 beforeAll(async () => {
   cluster = await NatsCluster.start();
-  gateway = await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+  gateway = await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   connection = await amqplib.connect(gateway.url);
   channel = await connection.createConfirmChannel();
   await channel.assertExchange(EXCHANGE, "topic");

@@ -3,7 +3,7 @@ import type { ConfirmChannel, GetMessage } from "amqplib";
 import { afterAll, expect, it } from "vitest";
 import { drainMessages } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
-import { startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
@@ -16,7 +16,7 @@ it("conversion, a rolling restart, and a restart of everything repeat nothing", 
   const cluster = await NatsCluster.start({});
   const open = async (more = {}) => {
     const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_PROFILE: "rabbitmq", ...more };
-    const gateway = await startGateway({ env });
+    const gateway = await bootGateway({ env });
     return { gateway, channel: await channelOf(await login(gateway.port, { user: "guest", password: "guest" })) };
   };
   /** Acknowledges the next message behind the first, which stays. */

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { damageStore, snapshotStore } from "../harness/faults/storage-faults.ts";
-import { startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { type ClusterServer, NatsCluster } from "../harness/nats/cluster.ts";
 import { PATIENCE } from "../harness/patience.ts";
 
@@ -32,10 +32,10 @@ async function expectDelivery(port: number): Promise<void> {
 it("the server of a stream's only copy loses data, and the gateway's connections stay up", async () => {
   const cluster = await NatsCluster.start();
   onTestFinished(() => cluster.stop());
-  await (await startGateway({ env: { NATS_URL: cluster.urls } })).stop();
+  await (await bootGateway({ env: { NATS_URL: cluster.urls } })).stop();
   const storing = cluster.server((await cluster.stream("AMQP")).leader ?? "");
   const other = cluster.servers.find((server) => server !== storing) as ClusterServer;
-  const gateway = await startGateway({ env: { NATS_URL: other.url } });
+  const gateway = await bootGateway({ env: { NATS_URL: other.url } });
   onTestFinished(() => gateway.stop());
   await declareLate(gateway.port);
   await storing.kill("SIGTERM");
@@ -47,7 +47,7 @@ it("the server of a stream's only copy loses data, and the gateway's connections
 it("all three servers come back with older files", async () => {
   const cluster = await NatsCluster.start();
   onTestFinished(() => cluster.stop());
-  const gateway = await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+  const gateway = await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   onTestFinished(() => gateway.stop());
   const { servers } = cluster;
   for (const server of servers) server.freeze();

@@ -1,7 +1,7 @@
 import amqplib from "amqplib";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { AUDIENCE, ISSUER, KeyServer, now, signing, token } from "../../packages/protocols/test/auth/issuer.ts";
-import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
@@ -9,7 +9,7 @@ import { Load } from "./load.ts";
 import { BUCKET, killAndRestart, STREAM, settle } from "./ordeal.ts";
 
 let cluster: NatsCluster;
-const gateways: Gateway[] = [];
+const gateways: BootedGateway[] = [];
 
 beforeAll(async () => {
   cluster = await NatsCluster.start();
@@ -28,8 +28,8 @@ afterAll(async () => {
   await releaseAll();
 });
 
-async function gateway(env: Readonly<Record<string, string>> = {}): Promise<Gateway> {
-  const started = await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", ...env } });
+async function gateway(env: Readonly<Record<string, string>> = {}): Promise<BootedGateway> {
+  const started = await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", ...env } });
   gateways.push(started);
   return started;
 }

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqplib from "amqplib";
 import { afterEach, expect, it } from "vitest";
-import { startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { type ClusterServer, NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
@@ -30,7 +30,7 @@ async function publishedTo(): Promise<ClusterServer | undefined> {
 
 it("a gateway leaves a server that has gone silent, and its clients stay connected", async () => {
   cluster = await NatsCluster.start();
-  const gateway = await startGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
+  const gateway = await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   const connection = await amqplib.connect(gateway.url);
   const channel = await connection.createConfirmChannel();
   await channel.assertQueue("q");
@@ -55,7 +55,7 @@ it("clients log in with NATS accounts meanwhile", async () => {
   });
   const path = join(temporaryFolder("accounts"), "accounts.json");
   writeFileSync(path, JSON.stringify({ ACME: { user: "gateway", password: "g" } }));
-  const gateway = await startGateway({
+  const gateway = await bootGateway({
     env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_AUTH: "nats", AMQP_NATS_ACCOUNTS: path },
   });
   const logIn = (user: string) => amqplib.connect(`amqp://${user}:p@127.0.0.1:${gateway.port}`);

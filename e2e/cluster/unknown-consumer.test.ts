@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import amqplib, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { type ClusterServer, NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll } from "../harness/owned.ts";
 
@@ -21,7 +21,7 @@ let channel: ConfirmChannel;
 beforeAll(async () => {
   cluster = await NatsCluster.start();
   const home = cluster.servers[0]?.url ?? "";
-  const gateway = await startGateway({ env: { NATS_URL: home, AMQP_STREAM_REPLICAS: "3" } });
+  const gateway = await bootGateway({ env: { NATS_URL: home, AMQP_STREAM_REPLICAS: "3" } });
   connection = await amqplib.connect(gateway.url);
   channel = await connection.createConfirmChannel();
   await channel.assertExchange(EXCHANGE, "topic");

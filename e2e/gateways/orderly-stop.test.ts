@@ -5,7 +5,6 @@ import { create_container } from "rhea";
 import { afterAll, expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
-import { startGateway } from "../harness/gateways/gateway.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { connectTo, openReceiver } from "../harness/rhea/links.ts";
@@ -15,8 +14,8 @@ import { AmqpSocket } from "../harness/socket.ts";
 afterAll(releaseAll);
 
 it("a gateway that is stopped is worth no warning to the one that leads", async () => {
-  const leader = await startGateway({ args: ["--vhosts", "acme"] });
-  const other = await startGateway({ args: ["--vhosts", "acme"], env: { NATS_URL: leader.natsUrl } });
+  const leader = await bootGateway({ args: ["--vhosts", "acme"] });
+  const other = await bootGateway({ args: ["--vhosts", "acme"], env: { NATS_URL: leader.natsUrl } });
   await other.stop();
   // One for each virtual host.
   const gone = () => leader.lines.filter(({ msg }) => msg.startsWith("a gateway is gone"));

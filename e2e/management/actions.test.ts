@@ -4,8 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ChannelModel, type ConsumeMessage, connect } from "amqplib";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
-import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { REQUEST, ROWS, type Row } from "../harness/operator-actions.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
@@ -18,12 +18,12 @@ const QUEUES = ["work", "twin", "target"] as const;
 /** The commands that have no option `--vhost`, or for which it would mean something else. */
 const WHOLE_BROKER = /^(backup|servicebus|definitions export)/;
 
-let gateway: Gateway;
+let gateway: BootedGateway;
 let http: Http;
 let rows = 0;
 
 beforeAll(async () => {
-  gateway = await startGateway({
+  gateway = await bootGateway({
     args: ["--profile", "rabbitmq", "--user", LOGIN, "--servicebus", "--management-port", "0"],
   });
   http = new Http(managementUrl(gateway), LOGIN);

@@ -4,9 +4,8 @@ import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
-import { refusalToBoot } from "../harness/gateways/booted.ts";
+import { type BootedGateway, bootGateway, refusalToBoot } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
-import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { connectTo } from "../harness/rhea/links.ts";
@@ -17,7 +16,7 @@ import { connect, connectionString, entityFile } from "../harness/servicebus/nam
 const POWERLESS = { name: "powerless", password: "secret", tags: ["management"], permissions: { "/": {} } };
 const [KEY, KEY_NAME] = ["b3duIGtleQ==", "operator"];
 
-let gateway: Gateway;
+let gateway: BootedGateway;
 let admin: Http;
 
 function file(content: object): string {
@@ -45,7 +44,7 @@ beforeAll(async () => {
     AMQP_SERVICEBUS_KEYS: file({ [KEY_NAME]: { key: KEY, rights: ["Manage"] } }),
     AMQP_SERVICEBUS_ADMIN_PORT: "none",
   };
-  gateway = await startGateway({ env, args: ["--management-port", "0"] });
+  gateway = await bootGateway({ env, args: ["--management-port", "0"] });
   admin = new Http(managementUrl(gateway), "admin:secret");
 });
 afterAll(releaseAll);

@@ -1,7 +1,7 @@
 // A long command, such as `migrate --run`, leads a virtual host only until a gateway serves it.
 import { connect } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { visit } from "../management/visitor.ts";
@@ -9,7 +9,7 @@ import { visit } from "../management/visitor.ts";
 afterAll(releaseAll);
 
 it("lets queues expire in a virtual host that a command has created and keeps open", async () => {
-  const gateway = await startGateway({ args: ["--profile", "rabbitmq", "--management-port", "0"] });
+  const gateway = await bootGateway({ args: ["--profile", "rabbitmq", "--management-port", "0"] });
   const visitor = await visit(gateway.natsUrl, { kind: "none", vhosts: "*" });
   onTestFinished(() => visitor.close());
   const management = await visitor.broker.manage("shop");

@@ -2,14 +2,15 @@
 import { afterEach, expect, it } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
-import { failToStart, startGateway } from "../harness/gateways/gateway.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
+import { failToStart } from "../harness/gateways/gateway.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 
 afterEach(releaseAll);
 
 async function start(env: Record<string, string>, vhost = "/") {
-  const gateway = await startGateway({ env });
+  const gateway = await bootGateway({ env });
   return { gateway, channel: await channelOf(await login(gateway.port, { user: "guest", password: "guest", vhost })) };
 }
 

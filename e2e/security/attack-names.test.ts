@@ -16,7 +16,7 @@ import {
   signing,
   token,
 } from "../../packages/protocols/test/auth/issuer.ts";
-import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { type NatsServer, startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { AmqpSocket, methodOf } from "../harness/socket.ts";
@@ -30,7 +30,7 @@ let nats: NatsServer;
 let natsClient: NatsConnection;
 let key: Signing;
 let keys: KeyServer;
-let gateway: Gateway;
+let gateway: BootedGateway;
 let at: { host: string; port: number };
 /** All that ever was published with the mark: a native subscriber to everything sees it. */
 const seen: string[] = [];
@@ -44,7 +44,7 @@ beforeAll(async () => {
   natsClient = await connect({ servers: nats.url });
   key = await signing("one");
   keys = await KeyServer.start(key.jwk);
-  gateway = await startGateway({
+  gateway = await bootGateway({
     env: {
       NATS_URL: nats.url,
       AMQP_AUTH: "jwt",

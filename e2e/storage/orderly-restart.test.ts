@@ -2,6 +2,7 @@
 // all of it at once, unflagged where no client ever saw it. HIP §5.
 
 import { afterAll, describe, expect, it } from "vitest";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
 import { isLongRun } from "../harness/long-run.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
@@ -53,7 +54,7 @@ describe("SIGTERM", () => {
     await first.kill("SIGTERM");
     socket.destroy();
 
-    const second = await startGateway({ dataDir });
+    const second = await bootGateway({ dataDir });
     const again = await openPublisher(second);
     again.send(1, "queue.declare", { queue: "q", durable: true, passive: true });
     expect((await again.expect("queue.declare-ok")).messageCount).toBe(200);
@@ -84,7 +85,7 @@ describe("SIGTERM", () => {
     await first.kill("SIGTERM");
     for (const each of [socket, consumer]) each.destroy();
 
-    const second = await startGateway({ dataDir });
+    const second = await bootGateway({ dataDir });
     const got = await consumeAll(second, "q", 500);
     expect(got.map(({ text }) => text)).toEqual(numbered("m", 500));
     expect(got.filter(({ redelivered }) => redelivered).map(({ text }) => text)).toEqual(seen);
@@ -107,7 +108,7 @@ describe("restarts in a row", () => {
       socket.destroy();
       await gateway.kill(round % 2 === 0 ? "SIGTERM" : "SIGKILL");
     }
-    const gateway = await startGateway({ dataDir });
+    const gateway = await bootGateway({ dataDir });
     expect((await consumeAll(gateway, "q", ROUNDS)).map(({ text }) => text)).toEqual(
       Array.from({ length: ROUNDS }, (_, n) => `${n}`),
     );

@@ -9,6 +9,7 @@ import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { readStream } from "../harness/amqplib/read-stream.ts";
 import { damageStore, snapshotStore } from "../harness/faults/storage-faults.ts";
+import { bootGateway } from "../harness/gateways/booted.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
 import { app, DocumentedNats } from "../harness/nats/documented-nats.ts";
 import { startNats } from "../harness/nats/server.ts";
@@ -25,7 +26,7 @@ async function startSite(moment: Moment, namespace: TenantScope = "/", more: Rec
   const nats = accounts?.server ?? (await startNats());
   const env = accounts?.env ?? { NATS_URL: nats.url, AMQP_VHOSTS: "*", ...more };
   const user = accounts === undefined ? { user: "guest", password: "guest", vhost: namespace } : app;
-  let gateway = await startGateway({ env });
+  let gateway = await bootGateway({ env });
   onTestFinished(async () => {
     await gateway.stop();
     await nats.stop();
@@ -48,7 +49,7 @@ async function startSite(moment: Moment, namespace: TenantScope = "/", more: Rec
       await nats.kill("SIGTERM");
       damage();
       await nats.restart();
-      if (moment === "before the gateway starts") gateway = await startGateway({ env });
+      if (moment === "before the gateway starts") gateway = await bootGateway({ env });
     },
     /** Publishes as an application does: on a new connection each time, until the broker confirms. */
     publishAgain(exchange: string, key: string, text: string, prepare?: (channel: ConfirmChannel) => Promise<void>) {
@@ -226,7 +227,7 @@ it("after a rollback, a message that was acknowledged comes again flagged as red
   // Another gateway serves first, so this one does not reopen as the first after a crash.
   process.kill(gateway.pid, "SIGSTOP");
   await nats.restart();
-  await startGateway({ env });
+  await bootGateway({ env });
   process.kill(gateway.pid, "SIGCONT");
   await expect.poll(() => gateway.lines.map(({ msg }) => msg)).toContain("the broker serves again");
   const after = await channelOf(await login(gateway.port, guest));

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { SnapshotApi } from "@amqp/admin";
 import { backUp, type Job, restore, verifyArchive } from "@amqp/admin/commands";
 import { drain } from "@amqp/harness/amqplib/drain.ts";
-import { type Gateway, startGateway } from "@amqp/harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "@amqp/harness/gateways/booted.ts";
 import { startNats } from "@amqp/harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "@amqp/harness/owned.ts";
 import { PATIENCE, until } from "@amqp/harness/patience.ts";
@@ -25,8 +25,8 @@ async function createSite(folder = join(temporaryFolder("backup"), "archive")) {
   onTestFinished(() => connection.close());
   const api = new SnapshotApi(connection, undefined);
   const job: Job = { api, folder, stream: "AMQP", bucket: "amqp", signal: new AbortController().signal, progress() {} };
-  const start = async (): Promise<{ gateway: Gateway; channel: ConfirmChannel }> => {
-    const gateway = await startGateway({ env: { NATS_URL: url, AMQP_PROFILE: "rabbitmq" } });
+  const start = async (): Promise<{ gateway: BootedGateway; channel: ConfirmChannel }> => {
+    const gateway = await bootGateway({ env: { NATS_URL: url, AMQP_PROFILE: "rabbitmq" } });
     const client = await amqp.connect(gateway.url);
     onTestFinished(() => client.close().finally(() => gateway.stop()));
     return { gateway, channel: await client.createConfirmChannel() };

@@ -4,7 +4,8 @@ import { LEADER_KEY, Lease, openBucket } from "@amqp/topology";
 import { connect } from "@nats-io/transport-node";
 import { connect as connectTo } from "amqplib";
 import { afterEach, describe, expect, it } from "vitest";
-import { failToStart, startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
+import { failToStart } from "../../harness/gateways/gateway.ts";
 import { isReference } from "../../harness/gateways/reference.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { ownTime } from "../../harness/own-time.ts";
@@ -26,7 +27,7 @@ async function muteLeader(servers: string): Promise<() => Promise<void>> {
 describe.runIf(!isReference)("our gateway over a nats-server of its user's", () => {
   it("goes on after NATS was killed and came back, and what was confirmed is there", async () => {
     const nats = await startNats();
-    const gateway = await startGateway({ args: ["--nats-url", nats.url] });
+    const gateway = await bootGateway({ args: ["--nats-url", nats.url] });
     expect(gateway.natsUrl).toBe(nats.url);
     const connection = await connectTo(gateway.url, { noDelay: true });
     connection.on("error", () => undefined);

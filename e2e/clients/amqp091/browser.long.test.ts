@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { launchBrowser, withoutBrowser as reason } from "../../management/page/browser.ts";
 
@@ -70,9 +70,9 @@ it.skipIf(reason !== undefined)(
   "publishes and consumes where its origin is listed, and is refused elsewhere",
   async () => {
     const env = { AMQP_WEBSOCKET: "1" };
-    const { port } = await startGateway({ env: { ...env, AMQP_WEBSOCKET_ORIGINS: page } });
+    const { port } = await bootGateway({ env: { ...env, AMQP_WEBSOCKET_ORIGINS: page } });
     expect(await talk(port)).toBe("one two three");
-    const { port: closed, lines } = await startGateway({ env });
+    const { port: closed, lines } = await bootGateway({ env });
     expect(await talk(closed)).toMatch(/^refused: /);
     expect(lines.map(({ msg }) => msg)).toContain("WebSocket refused: add its origin to AMQP_WEBSOCKET_ORIGINS");
   },

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePorts } from "../../harness/free-ports.ts";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { managementUrl } from "../../harness/gateways/http.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
@@ -30,7 +30,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("the RabbitMQ profile", () => {
     cluster = await NatsCluster.start();
     const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_PROFILE: "rabbitmq" };
     for (let count = 0; count < 2; count++) {
-      const gateway = await startGateway({ env, args: ["--user", "guest:guest", "--management-port", "0"] });
+      const gateway = await bootGateway({ env, args: ["--user", "guest:guest", "--management-port", "0"] });
       brokers.push({ port: gateway.port, management: managementUrl(gateway) });
     }
   });

@@ -3,11 +3,11 @@
 import type { ConfirmChannel, Options } from "amqplib";
 import { expect, it } from "vitest";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 import { until } from "../../harness/patience.ts";
 
-const { open, http } = twoGateways(startGateway);
+const { open, http } = twoGateways(bootGateway);
 const QUORUM = { "x-queue-type": "quorum" };
 const WORKLOAD = Array.from({ length: 300 }, (_, n) => `${n}`);
 

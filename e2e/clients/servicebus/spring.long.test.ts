@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
@@ -28,8 +28,8 @@ async function listed<T>(items: AsyncIterable<T>): Promise<T[]> {
 }
 
 describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
-  let startFirst: () => Promise<Gateway>;
-  let first: Gateway;
+  let startFirst: () => Promise<BootedGateway>;
+  let first: BootedGateway;
   let second: string;
   let admin: ServiceBusAdministrationClient;
   let options: readonly string[];
@@ -53,11 +53,11 @@ describe.skipIf(missingJava(SHOP) !== undefined)("JMS", () => {
       AMQP_TLS_DEVELOPMENT: HOSTS.join(),
       AMQP_TLS_PORT: "5671",
     };
-    startFirst = () => startGateway({ env, dataDir, args: ["--host", HOSTS[0], "--auth", "keys"] });
+    startFirst = () => bootGateway({ env, dataDir, args: ["--host", HOSTS[0], "--auth", "keys"] });
     first = await startFirst();
     second = connectionTo(
       HOSTS[1],
-      (await startGateway({ env, dataDir, args: ["--host", HOSTS[1], "--auth", "none"] })).port,
+      (await bootGateway({ env, dataDir, args: ["--host", HOSTS[1], "--auth", "none"] })).port,
     );
     admin = new ServiceBusAdministrationClient(second);
     const logging = fileURLToPath(new URL("logback.xml", SHOP));

@@ -4,7 +4,7 @@ import { jetstream } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { burst, channelOn, consume, GUEST, MIB } from "../../harness/sites/site.ts";
 
 const LETTERS = 300;
@@ -14,7 +14,7 @@ const FULL_STORAGE_MS = 13_000;
 const TO_DEAD = { deadLetterExchange: "", deadLetterRoutingKey: "dead" };
 
 it("a deletion with if-empty is refused while dead letters wait for a target", async () => {
-  const gateway = await startGateway({ env: { AMQP_PROFILE: "rabbitmq" } });
+  const gateway = await bootGateway({ env: { AMQP_PROFILE: "rabbitmq" } });
   const channel = await channelOn(gateway);
   const safe = { "x-queue-type": "quorum", "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish" };
   await channel.assertQueue("work", { ...TO_DEAD, arguments: safe });
@@ -29,7 +29,7 @@ it("a deletion with if-empty is refused while dead letters wait for a target", a
 it.for(["hip", "rabbitmq"].flatMap((profile) => ["autoDelete", "exclusive"].map((kind) => [kind, profile] as const)))(
   "an %s queue stays until full storage has room for its dead letters (%s)",
   async ([kind, AMQP_PROFILE]) => {
-    const gateway = await startGateway({ env: { AMQP_PROFILE, AMQP_STREAM_MAX_BYTES: `${16 * MIB}` } });
+    const gateway = await bootGateway({ env: { AMQP_PROFILE, AMQP_STREAM_MAX_BYTES: `${16 * MIB}` } });
     const worker = await login(gateway.port, GUEST);
     const [channel, observer] = [await channelOf(worker), await channelOn(gateway)];
     for (const queue of ["ballast", "dead"]) await observer.assertQueue(queue);

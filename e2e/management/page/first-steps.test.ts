@@ -7,21 +7,21 @@ import { type ConfirmChannel, connect } from "amqplib";
 import type { Browser, Page } from "playwright-core";
 import rhea from "rhea";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectionString, connect as connectServiceBus } from "../../harness/servicebus/namespace.ts";
 import { act, faultsOf, launchBrowser, logIn, openTab, withoutBrowser } from "./browser.ts";
 
 describe.skipIf(withoutBrowser !== undefined)("the first steps on the page", () => {
-  let gateway: Gateway;
+  let gateway: BootedGateway;
   let http: Http;
   let browser: Browser;
   let page: Page;
 
   beforeAll(async () => {
     const args = ["--management-port", "0", "--profile", "rabbitmq", "--servicebus", "--vhosts", "shop"];
-    gateway = await startGateway({ args, env: { AMQP_QUEUE_TROUBLE_AFTER: "2" } });
+    gateway = await bootGateway({ args, env: { AMQP_QUEUE_TROUBLE_AFTER: "2" } });
     http = new Http(managementUrl(gateway));
     browser = await launchBrowser();
     page = await browser.newPage({ permissions: ["clipboard-read", "clipboard-write"] });

@@ -2,7 +2,7 @@
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests check the text as it is rendered
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { managementUrl } from "../../harness/gateways/http.ts";
 import { openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
@@ -13,7 +13,7 @@ afterAll(releaseAll);
 it.skipIf(withoutBrowser !== undefined)(
   "an administrator sees an exchange's NATS side, and manages an outlet",
   async () => {
-    const gateway = await startGateway({ args: ["--management-port", "0", "--profile", "rabbitmq"] });
+    const gateway = await bootGateway({ args: ["--management-port", "0", "--profile", "rabbitmq"] });
     const [browser, nats] = [await launchBrowser(), await openNats(gateway.natsUrl)];
     onTestFinished(async () => void (await Promise.all([browser.close(), nats.close()])));
     const page = await browser.newPage();

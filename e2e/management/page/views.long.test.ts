@@ -7,7 +7,6 @@ import { type ChannelModel, connect } from "amqplib";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bootGateway } from "../../harness/gateways/booted.ts";
-import { startGateway } from "../../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { inImage } from "../../security/logins/image.ts";
@@ -47,7 +46,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
 
   beforeAll(async () => {
     const args = ["--management-port", "0", "--names", "escaped", "--vhosts", "acme"];
-    const gateway = await startGateway({ args });
+    const gateway = await bootGateway({ args });
     url = managementUrl(gateway);
     browser = await launchBrowser();
     connection = await connect(gateway.url, { clientProperties: { connection_name: "archiver" } });
@@ -206,7 +205,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
 
   it("starts in the user's own virtual host, and neither overwrites nor rounds", async () => {
     const args = ["--management-port", "0", "--profile", "rabbitmq", "--servicebus"];
-    const own = managementUrl(await startGateway({ args, env: { AMQP_USER: "admin:secret-1" } }));
+    const own = managementUrl(await bootGateway({ args, env: { AMQP_USER: "admin:secret-1" } }));
     const http = new Http(own, "admin:secret-1");
     await http.ask("PUT", "vhosts/shop.prod", {});
     await http.ask("PUT", "users/shop", { password: "shop", tags: "management" });

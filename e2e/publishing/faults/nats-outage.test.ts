@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 import { afterAll, describe, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { type NatsServer, startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { addressOf, declare, openPublisher } from "../../harness/raw-load.ts";
@@ -64,7 +64,7 @@ async function consumeUntil(socket: AmqpSocket, queue: string, got: Set<number>,
 }
 
 async function loadedWhile(nats: NatsServer, disturb: () => Promise<void>): Promise<{ seen: Seen; got: Set<number> }> {
-  const gateway = await startGateway({ env: { NATS_URL: nats.url } });
+  const gateway = await bootGateway({ env: { NATS_URL: nats.url } });
   const publisher = await openPublisher(gateway);
   const consumer = await AmqpSocket.open(addressOf(gateway));
   await consumer.channel(1);
@@ -122,7 +122,7 @@ describe("a nats-server that is killed and restarted under load", () => {
 describe("a client that does not know connection.blocked", () => {
   it("is never sent it", async () => {
     const nats = await startNats();
-    const gateway = await startGateway({ env: { NATS_URL: nats.url } });
+    const gateway = await bootGateway({ env: { NATS_URL: nats.url } });
     const socket = await AmqpSocket.open(addressOf(gateway), { capabilities: {} });
     await socket.channel(1);
     await nats.kill();

@@ -1,14 +1,14 @@
 // A consumer that NATS makes after its queue is gone, as where a request was kept while the servers had no leader.
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterAll(releaseAll);
 
 it("is deleted soon after a gateway began to lead", async () => {
-  const gateway = await startGateway();
+  const gateway = await bootGateway();
   const natsClient = await openNats(gateway.natsUrl);
   const connection = await connect(gateway.url);
   const channel = await connection.createChannel();

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { channelOf, closing, login } from "../../harness/amqplib/logins.ts";
 import { byPriority, consume, drained, mixed, publish, texts } from "../../harness/amqplib/priorities.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { app, consumer, DocumentedNats, publisher } from "../../harness/nats/documented-nats.ts";
@@ -13,7 +14,7 @@ const GUEST = { user: "guest", password: "guest" };
 
 it("needs only the queue's NATS permissions, and grants no others", async () => {
   const natsServer = await DocumentedNats.start();
-  const { port } = await startGateway({ env: { ...natsServer.env, ...PROFILE } });
+  const { port } = await bootGateway({ env: { ...natsServer.env, ...PROFILE } });
   const admin = await channelOf(await login(port, app));
   await admin.assertExchange("orders", "fanout");
   await admin.assertQueue("invoices", QUORUM);
@@ -49,7 +50,7 @@ it("needs only the queue's NATS permissions, and grants no others", async () => 
 it("keeps a message at the default priority when NATS has no consumer left for its level", async () => {
   const account = "accounts { A { jetstream { max_consumers: 3 }, users: [{ user: a, password: a }] } }";
   const nats = await startNats({ conf: `${account}\nno_auth_user: a` });
-  const { port } = await startGateway({ env: { ...PROFILE, AMQP_CLASSIC_QUEUES: "consumers", NATS_URL: nats.url } });
+  const { port } = await bootGateway({ env: { ...PROFILE, AMQP_CLASSIC_QUEUES: "consumers", NATS_URL: nats.url } });
   const channel = await channelOf(await login(port, GUEST));
   await channel.assertQueue("limited", { maxPriority: 9 });
   await publish(channel, "limited", "none 1 2 3");

@@ -8,8 +8,9 @@ import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { drain, drainMessages } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { publish } from "../../harness/amqplib/priorities.ts";
+import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/gateways/booted.ts";
 import { start } from "../../harness/gateways/command.ts";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { openNats } from "../../harness/nats/client.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
@@ -24,7 +25,7 @@ afterAll(releaseAll);
 
 async function startSite(common: Env = PROFILE) {
   const nats = await startNats();
-  const gateways: Gateway[] = [];
+  const gateways: BootedGateway[] = [];
   const native = await openNats(nats.url);
   onTestFinished(async () => {
     await native.close();
@@ -32,17 +33,20 @@ async function startSite(common: Env = PROFILE) {
     await nats.stop();
   });
   const env = { NATS_URL: nats.url, ...common };
+  async function add<G extends BootedGateway>(begin: (options: BootOptions) => Promise<G>, more: Env = {}) {
+    const gateway = await begin({ env: { ...env, ...more } });
+    gateways.push(gateway);
+    const channel = async (vhost = "/") =>
+      await channelOf(await login(gateway.port, { user: "guest", password: "guest", vhost }));
+    return { ...gateway, channel };
+  }
   return {
     nats,
     native,
     env,
-    async gateway(more: Env = {}) {
-      const gateway = await startGateway({ env: { ...env, ...more } });
-      gateways.push(gateway);
-      const channel = async (vhost = "/") =>
-        await channelOf(await login(gateway.port, { user: "guest", password: "guest", vhost }));
-      return { ...gateway, channel };
-    },
+    gateway: (more?: Env) => add(bootGateway, more),
+    /** A gateway that the test sends a signal to. */
+    process: () => add(startGateway),
     async restartNats() {
       await nats.kill("SIGTERM");
       await nats.restart();
@@ -111,7 +115,7 @@ describe.each([
 
   it("what a passive declare has confirmed survives a kill of the owner and NATS together", async () => {
     const site = await startSite(env);
-    const [first, second] = [await site.gateway(), await site.gateway()];
+    const [first, second] = [await site.process(), await site.gateway()];
     const channel = await second.channel(vhost);
     await settleAll(await first.channel(vhost));
     await Promise.all([first.kill("SIGKILL"), site.nats.restart()]);
@@ -122,7 +126,7 @@ describe.each([
 
 it("messages that a crashed gateway delivered after its last checkpoint are flagged after a later orderly restart", async () => {
   const site = await startSite();
-  const [first, second] = [await site.gateway(), await site.gateway()];
+  const [first, second] = [await site.process(), await site.gateway()];
   const channel = await first.channel();
   await channel.assertQueue("q");
   await publish(channel, "q", "seen");
@@ -140,7 +144,7 @@ it.for([1_000, 3_000])(
   "a gateway that stops while NATS is away for %i ms leaves its deliveries flagged",
   async (ms) => {
     const site = await startSite();
-    const [second, first] = [await site.gateway(), await site.gateway()];
+    const [second, first] = [await site.gateway(), await site.process()];
     const channel = await first.channel();
     await channel.assertQueue("q");
     await publish(channel, "q", "seen");
@@ -153,7 +157,7 @@ it.for([1_000, 3_000])(
 
 it("a message keeps its failures when the gateway and NATS are killed together", async () => {
   const site = await startSite();
-  const first = await site.gateway();
+  const first = await site.process();
   const before = await first.channel();
   await before.assertQueue("q");
   await publish(before, "q", "poison");
@@ -189,7 +193,7 @@ it("a forged checkpoint loses no message", async () => {
 
 it("a checkpoint that has passed the messages of a lost filter is void", async () => {
   const site = await startSite(CONSUMERS);
-  const first = await site.gateway();
+  const first = await site.process();
   const channel = await first.channel();
   await channel.assertQueue("q");
   await channel.bindQueue("q", "amq.direct", "key");
@@ -249,7 +253,7 @@ it("a full stream takes the checkpoint of an orderly stop", async () => {
 
 it("a purge survives the loss of the consumer", async () => {
   const site = await startSite();
-  const first = await site.gateway();
+  const first = await site.process();
   const channel = await first.channel();
   for (const queue of ["unread", "q"]) await channel.assertQueue(queue);
   for (const queue of ["unread", "q"]) await channel.bindQueue(queue, "amq.fanout", "");

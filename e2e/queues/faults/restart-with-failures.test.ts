@@ -2,10 +2,10 @@ import type { GetMessage } from "amqplib";
 import { expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../../harness/amqplib/logins.ts";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { twoGateways } from "../../harness/gateways/two-gateways.ts";
 
-const { gateway, open, http } = twoGateways(startGateway);
+const { gateway, open, http } = twoGateways(bootGateway);
 const LIMITED = { arguments: { "x-queue-type": "quorum", "x-delivery-limit": 2 } };
 
 it("keeps a message that was nacked and looked at before a gateway started", async () => {
@@ -17,7 +17,7 @@ it("keeps a message that was nacked and looked at before a gateway started", asy
     channel.nack((await channel.get("kept")) as GetMessage);
     await channel.checkQueue("kept");
   }
-  const { port } = await startGateway({ env: { AMQP_PROFILE: "rabbitmq", NATS_URL: gateway(0).natsUrl } });
+  const { port } = await bootGateway({ env: { AMQP_PROFILE: "rabbitmq", NATS_URL: gateway(0).natsUrl } });
   expect(await drain(await channelOf(await login(port, { user: "guest", password: "guest" })), "kept")).toEqual(["m"]);
 });
 
@@ -29,7 +29,7 @@ it("counts only the failures that follow a gateway's start, whatever was nacked 
     channel.nack((await channel.get("nacked")) as GetMessage);
     await channel.checkQueue("nacked");
   }
-  const started = await startGateway({ env: { AMQP_PROFILE: "rabbitmq", NATS_URL: gateway(0).natsUrl } });
+  const started = await bootGateway({ env: { AMQP_PROFILE: "rabbitmq", NATS_URL: gateway(0).natsUrl } });
   const late = await channelOf(await login(started.port, { user: "guest", password: "guest" }));
   const counts: number[] = [];
   for (let message = await late.get("nacked"); message && counts.length < 9; message = await late.get("nacked")) {

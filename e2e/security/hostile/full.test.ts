@@ -1,7 +1,7 @@
 // Expired messages whose dead letters find no room: the queue can still be purged, which is what makes room.
 import { connect } from "@nats-io/transport-node";
 import { afterAll, expect, it } from "vitest";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
@@ -20,7 +20,7 @@ async function fillReserve(servers: string, queue: string): Promise<void> {
 }
 
 it("a full stream of expired messages can be purged", async () => {
-  const gateway = await startGateway({ env: { AMQP_STREAM_MAX_BYTES: "4194304" } });
+  const gateway = await bootGateway({ env: { AMQP_STREAM_MAX_BYTES: "4194304" } });
   const socket = await AmqpSocket.open({ host: "127.0.0.1", port: gateway.port }, { capabilities: {} });
   await socket.channel(1);
   socket.send(1, "confirm.select", {});
@@ -47,7 +47,7 @@ it("a full stream of expired messages can be purged", async () => {
 });
 
 it("a consumer that rejects while there is no room for dead letters is given a limited number", async () => {
-  const gateway = await startGateway({ env: { AMQP_STREAM_MAX_BYTES: "4194304" } });
+  const gateway = await bootGateway({ env: { AMQP_STREAM_MAX_BYTES: "4194304" } });
   const socket = await AmqpSocket.open({ host: "127.0.0.1", port: gateway.port }, { capabilities: {} });
   await socket.channel(1);
   const text = (value: string) => ({ type: "longstr", value }) as const;

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, closing, login, publish } from "../../harness/amqplib/logins.ts";
 import { startProxy, type TcpProxy } from "../../harness/faults/proxy.ts";
-import { bootGateway } from "../../harness/gateways/booted.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { start } from "../../harness/gateways/command.ts";
 import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
@@ -41,7 +41,7 @@ describe("under the profile, on three servers", () => {
   const KEY = "a-key-of-our-own";
   let cluster: NatsCluster;
   let proxy: TcpProxy;
-  let first: Gateway;
+  let first: BootedGateway;
   let second: Gateway;
 
   async function addUser(user: string, rights: object, tags = ""): Promise<typeof app> {
@@ -85,7 +85,7 @@ describe("under the profile, on three servers", () => {
       "--servicebus-keys",
       keys,
     ];
-    first = await startGateway({ env: { NATS_URL: cluster.urls }, args: [...args, "--user", "admin:change-me"] });
+    first = await bootGateway({ env: { NATS_URL: cluster.urls }, args: [...args, "--user", "admin:change-me"] });
     proxy = await startProxy("127.0.0.1", Number(new URL(cluster.servers[0]?.url ?? "").port));
     // No setting asks this one for logins.
     second = await startGateway({ env: { NATS_URL: `nats://127.0.0.1:${proxy.port}` }, args });
@@ -110,7 +110,7 @@ describe("under the profile, on three servers", () => {
   });
 
   describe.each([0, 1])("gateway %i", (number) => {
-    const gateway = (): Gateway => (number === 0 ? first : second);
+    const gateway = (): BootedGateway => (number === 0 ? first : second);
 
     it("has the restored users, Service Bus beside them, and nothing for others", async () => {
       const { port } = gateway();
@@ -292,7 +292,7 @@ describe("under the profile, on three servers", () => {
 
 describe("without the profile, on an external server", () => {
   it("users have every right or are refused, and stored users close a gateway that served everybody", async () => {
-    const open = await startGateway({ args: MANAGED });
+    const open = await bootGateway({ args: MANAGED });
     const env = { NATS_URL: open.natsUrl };
     const closed = closing(await login(open.port, anybody));
     const own = await bootGateway({ env, args: [...MANAGED, "--user", "admin:change-me", "--vhosts", "shop"] });
@@ -331,7 +331,7 @@ describe("without the profile, on an external server", () => {
     const dataDir = temporaryFolder("amqp-users");
     const users = JSON.stringify([{ name: "reader", password: "secret", permissions: { "/": { read: ".*" } } }]);
     await (await bootGateway({ dataDir, args: ["--users", users] })).stop();
-    const server = await startGateway({ dataDir, args: ["--auth", "none"] });
+    const server = await bootGateway({ dataDir, args: ["--auth", "none"] });
     const gateway = await bootGateway({ env: { NATS_URL: server.natsUrl } });
     await expect(login(gateway.port, { user: "reader", password: "secret" })).rejects.toThrow("ConnectionClose");
     const connecting = connectTo(gateway.port, { username: "reader", password: "secret" });

@@ -3,7 +3,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
 import { freePort } from "../../harness/free-ports.ts";
-import { failToStart, type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
+import { failToStart } from "../../harness/gateways/gateway.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
@@ -31,8 +32,8 @@ it("serves the other tenants, stays ready and starts while a stream has no leade
   const limits = { vhosts: { far: single("n3"), near: single("n1") }, namespaces: { far: single("n3") } };
   const env = settings(limits, "far,near,safe");
   const ops = await freePort();
-  const first = await startGateway({ env, args: ["--ops-port", `${ops}`] });
-  const jobs = ({ port }: Gateway, key: string) => connect(connectionString(port, undefined, key));
+  const first = await bootGateway({ env, args: ["--ops-port", `${ops}`] });
+  const jobs = ({ port }: BootedGateway, key: string) => connect(connectionString(port, undefined, key));
   await publish(await workIn(first, "far"), "", "work", "before");
   await jobs(first, "far").createSender("jobs").sendMessages({ body: "before" });
   expect(
@@ -51,7 +52,7 @@ it("serves the other tenants, stays ready and starts while a stream has no leade
   await until(async () => (await fetch(`http://127.0.0.1:${ops}/readyz`)).ok);
   expect(await (await fetch(`http://127.0.0.1:${ops}/metrics`)).text()).toContain('stream="AMQP_V_near"');
 
-  const second = await startGateway({ env });
+  const second = await bootGateway({ env });
   expect(await drain(await workIn(second, "near"), "work")).toHaveLength(100);
   await jobs(second, "RootManageSharedAccessKey").createSender("jobs").sendMessages({ body: "other" });
   await cluster.server("n3").start();

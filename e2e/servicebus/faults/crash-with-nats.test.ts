@@ -2,6 +2,7 @@
 
 import { encodeValue, typed } from "@amqp/codec10";
 import { afterAll, expect, it } from "vitest";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
 import { openNats } from "../../harness/nats/client.ts";
 import { startNats } from "../../harness/nats/server.ts";
@@ -35,7 +36,7 @@ it("keeps messages, deferred and scheduled ones, through a crash", async () => {
   await receiver.deferMessage(deferred);
   await before.crash();
 
-  const { port } = await startGateway({ env, dataDir });
+  const { port } = await bootGateway({ env, dataDir });
   const again = connect(connectionString(port));
   const deleting = again.createReceiver("orders", { receiveMode: "receiveAndDelete" });
   const [found] = await deleting.receiveDeferredMessages(deferred.sequenceNumber ?? expect.unreachable());
@@ -100,7 +101,7 @@ it("an abandoned message does not wait for its lock to end after two workers and
   await receiver.abandonMessage(await receiveOne(receiver));
   await client.close();
   await before.stop();
-  const after = connect(connectionString((await startGateway(options)).port)).createReceiver("orders");
+  const after = connect(connectionString((await bootGateway(options)).port)).createReceiver("orders");
   expect(await after.receiveMessages(1, { maxWaitTimeInMs: 20_000 })).toMatchObject([
     { body: "abandoned", deliveryCount: 1 },
   ]);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it } from "vitest";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { openBusGateway } from "../../harness/servicebus/bus-gateway.ts";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
@@ -14,7 +14,7 @@ const MALFORMED = ["hello", "", "null", "[]", '{"error":null}', '{"from":1}', '{
 it("malformed announcements, replies and records neither stop a gateway nor prevent its start", async () => {
   const { url } = await startNats();
   const env = { NATS_URL: url, AMQP_SERVICEBUS: "1" };
-  const first = await startGateway({ env });
+  const first = await bootGateway({ env });
   const nats = await connectNats({ servers: url });
   for (const subject of ["amqp-sb-changed", "$JS.API.STREAM.MSG.DELETE.AMQP_SB"]) {
     nats.subscribe(subject, {
@@ -31,7 +31,7 @@ it("malformed announcements, replies and records neither stop a gateway nor prev
       nats.publish(subject, text);
   }
   await nats.flush();
-  for (const { port } of [first, await startGateway({ env })]) {
+  for (const { port } of [first, await bootGateway({ env })]) {
     const client = connect(connectionString(port));
     await client.createSender("work").sendMessages({ body: port });
     const receiver = client.createReceiver("work", { receiveMode: "receiveAndDelete" });

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeMessage } from "@amqp/codec10";
 import { expect, it, onTestFinished } from "vitest";
-import { startGateway } from "../../harness/gateways/gateway.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile, putToken } from "../../harness/servicebus/namespace.ts";
@@ -15,7 +15,7 @@ it("sends, settlements, renewals and commits succeed once each, in order", async
   const cluster = await NatsCluster.start();
   const queues = ["locked", "committed", "scheduled"].map((Name) => ({ Name, Properties: { LockDuration: "PT5M" } }));
   const file = entityFile(queues, [{ Name: "news", Subscriptions: [{ Name: "a" }, { Name: "b" }] }]);
-  const gateway = await startGateway({
+  const gateway = await bootGateway({
     env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_SERVICEBUS_CONFIG: file },
   });
   const client = connect(connectionString(gateway.port));

@@ -2,7 +2,7 @@
 // where the stream has a size limit, so that publishers would wait for ever.
 import amqp, { type ConsumeMessage } from "amqplib";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { type NatsClient, openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
@@ -11,11 +11,11 @@ vi.setConfig({ testTimeout: 180_000 });
 const LIMIT = 8 * 1024 * 1024;
 const BODY = Buffer.alloc(4 * 1024, "x");
 
-let gateway: Gateway;
+let gateway: BootedGateway;
 let natsClient: NatsClient;
 
 beforeAll(async () => {
-  gateway = await startGateway({ env: { AMQP_STREAM_MAX_BYTES: `${LIMIT}` } });
+  gateway = await bootGateway({ env: { AMQP_STREAM_MAX_BYTES: `${LIMIT}` } });
   natsClient = await openNats(gateway.natsUrl);
 });
 afterAll(async () => {

@@ -4,17 +4,17 @@ import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 vi.setConfig({ testTimeout: 180_000 });
 
-let gateway: Gateway;
+let gateway: BootedGateway;
 let natsClient: NatsConnection;
 let manager: JetStreamManager;
 
 beforeAll(async () => {
-  gateway = await startGateway();
+  gateway = await bootGateway();
   natsClient = await connect({ servers: gateway.natsUrl });
   manager = await jetstreamManager(natsClient);
 });

@@ -1,7 +1,7 @@
 // Nothing is kept that no queue wants, however large the backlog was: JetStream itself forgets messages for ever when a
 // consumer with more than 100,000 sequences behind it goes or is narrowed. 200,000 each way.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { untilStreamEmpty } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { openPublisher } from "../../harness/raw-load.ts";
@@ -12,12 +12,12 @@ const BACKLOG = Number(process.env.AMQP_BACKLOG ?? 200_000);
 const QUEUES = ["deleted", "deleted beside a publisher", "unbound", "purged"].map((name) => name.replaceAll(" ", "-"));
 const [DELETED = "", BESIDE = "", UNBOUND = "", PURGED = ""] = QUEUES;
 
-let gateway: Gateway;
+let gateway: BootedGateway;
 let socket: AmqpSocket;
 
 /** Four queues bound to one fanout, and the backlog in each. */
 beforeAll(async () => {
-  gateway = await startGateway();
+  gateway = await bootGateway();
   socket = await openPublisher(gateway);
   socket.send(1, "exchange.declare", { exchange: "x", type: "fanout", durable: true });
   await socket.expect("exchange.declare-ok");

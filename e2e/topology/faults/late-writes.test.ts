@@ -34,7 +34,7 @@ it.for([{ isHeadHeld: false }, { isHeadHeld: true }])(
   async ({ isHeadHeld }) => {
     const nats = await startNats();
     const tap = await NatsTap.start(nats.port);
-    const gateway = await startGateway({ env: { NATS_URL: nats.url } });
+    const gateway = await bootGateway({ env: { NATS_URL: nats.url } });
     const dying = await startGateway({ env: { NATS_URL: tap.url } });
     const channel = await openChannel(gateway.url);
     for (const queue of ["source", "target", "idle", "busy"]) await channel.assertQueue(queue);
