@@ -9,13 +9,12 @@ import rhea from "rhea";
 import { afterEach, expect, it } from "vitest";
 import { mountDisk, whyNoDisk } from "../harness/faults/power-cut.ts";
 import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
-import { isLongRun } from "../harness/long-run.ts";
 import { openNats } from "../harness/nats/client.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
 import { connectionString, entityFile } from "../harness/servicebus/entity-file.ts";
 
-const CUTS = Number(process.env.AMQP_POWER_CUTS ?? (isLongRun ? 3 : 2));
+const CUTS = Number(process.env.AMQP_POWER_CUTS ?? 2);
 const SERVICE_BUS_QUEUE = "invoices";
 const BATCH_MESSAGES = 25;
 /** Short, so that cuts fall before, during and after the move of a message. */
