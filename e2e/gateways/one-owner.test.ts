@@ -4,14 +4,14 @@ import type { ConfirmChannel, Message } from "amqplib";
 import { expect, it } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
-import { bootGateway } from "../harness/gateways/booted.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
 import { twoGateways } from "../harness/gateways/two-gateways.ts";
 import { until } from "../harness/patience.ts";
 import { consumerOf } from "../harness/rhea/jms.ts";
 import { connectTo, openReceiver, openSender, send } from "../harness/rhea/links.ts";
 
-const { gateway, open, http } = twoGateways(bootGateway);
+// The management API tells gateways apart by their processes.
+const { gateway, open, http } = twoGateways(startGateway);
 
 const get = (channel: ConfirmChannel, queue: string) => until(() => channel.get(queue));
 const facts = ({ content, fields, properties }: Message) => [
