@@ -85,3 +85,38 @@ it.for([1, 2, 3])("pulls, acks, naks, expiries and purges agree with nats-server
   await fetch.close();
   await other.close();
 });
+
+// A single real server cannot lag, so there the deletion follows the delivery. In the model it precedes the delivery,
+// and the consumer's server applies it only afterwards.
+it("a message that a lagging server has delivered after its deletion is not redelivered", async () => {
+  const { site, name, subject } = stage;
+  const base = await site.js.lastSequence();
+  await site.publish(subject, 2);
+  const fetch = new Fetch<PulledMessage>(
+    (sink) => site.js.openPull(name, sink),
+    () => expect.fail("a message came unasked"),
+  );
+  const { messages } = await fetch.request(2);
+  await site.js.remove([base + 1], () => undefined);
+  for (const { ackSubject } of messages) site.js.settle(ackSubject, "nak");
+  await site.js.settled(name);
+  const redelivered = (await fetch.request(2)).messages.map(({ sequence }) => sequence - base);
+  await fetch.close();
+
+  const nats = new Nats(1);
+  const consumer = nats.newConsumer({ queue: name, filters: [subject], revision: 0, queueId: 1, isInMemory: true });
+  nats.consumers.set(name, consumer);
+  const { model, server } = consumer;
+  const pull = () => {
+    const sequences: number[] = [];
+    model.request({ left: 2, send: ({ sequence }) => sequences.push(sequence), ended() {} }, false);
+    return sequences;
+  };
+  nats.store(Array(2).fill({ ...CONTENT, subject }));
+  server.copy = [...nats.messages];
+  nats.remove(({ sequence }) => sequence === 1, false);
+  expect(pull()).toEqual([1, 2]);
+  server.copy = undefined;
+  for (const sequence of [1, 2]) model.settle(sequence, "nak");
+  expect([redelivered, pull(), model.state.ackPending]).toEqual([[2], [2], 1]);
+});
