@@ -1,8 +1,7 @@
 // Whole gateways on virtual time: node --conditions=@amqp/source main.ts [FIRST_SEED [COUNT]] [--trace] [--scenario
-// PATTERN] [--plant NAME] [--servicebus]
+// PATTERN] [--plant NAME] [--servicebus] [--list]
 import { parseArgs } from "node:util";
 import { PLANTED } from "./planted.ts";
-import { PLANTED_FOR_SEEDS } from "./planted-owner.ts";
 import { PLANTED_IN_SERVICE_BUS } from "./servicebus/planted.ts";
 import { drawLimits, prepareSource } from "./source.ts";
 import { installVirtualTime, runVirtually } from "./time.ts";
@@ -13,7 +12,7 @@ const SERVICE_BUS_LIMIT_MS = 1_000_000;
 
 const {
   positionals,
-  values: { trace, scenario, plant, servicebus },
+  values: { trace, scenario, plant, servicebus, list },
 } = parseArgs({
   allowPositionals: true,
   options: {
@@ -21,10 +20,11 @@ const {
     scenario: { type: "string" },
     plant: { type: "string" },
     servicebus: { type: "boolean" },
+    list: { type: "boolean" },
   },
 });
 const [first = 1, count = 1] = positionals.map(Number);
-const planted = servicebus ? PLANTED_IN_SERVICE_BUS : { ...PLANTED, ...PLANTED_FOR_SEEDS };
+const planted: typeof PLANTED = servicebus ? PLANTED_IN_SERVICE_BUS : PLANTED;
 const patches = plant === undefined ? [] : planted[plant];
 if (patches === undefined) throw new Error(`--plant is one of: ${Object.keys(planted).join("; ")}`);
 if (!Number.isInteger(first) || !(count > 0)) throw new Error("the seed and the count are whole numbers");
@@ -35,6 +35,11 @@ const { record, violate } = await import("./site.ts");
 const { randomRun } = await (servicebus ? import("./servicebus/run.ts") : import("./run.ts"));
 const { SCENARIOS } = await (servicebus ? import("./servicebus/scenarios.ts") : import("./scenarios.ts"));
 checkPatches();
+if (list) {
+  // An exit would cut off the output that a pipe has not taken yet.
+  await new Promise((resolve) => process.stdout.write(`${Object.keys(SCENARIOS).join("\n")}\n`, resolve));
+  process.exit(0);
+}
 const runs =
   scenario === undefined
     ? [["", randomRun] as const]

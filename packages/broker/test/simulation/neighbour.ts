@@ -99,17 +99,20 @@ export const NEIGHBOUR_SCENARIOS: Record<string, () => Promise<void>> = {
   },
 
   "mirror-lacks: a backlog survives beside an empty mirror": async () => {
-    const { site, handle, remaining } = await prepare({}, { isBehindLeaf: true });
-    site.nats.mirror = [];
-    await handle("------");
+    const { site, client } = await prepare({}, { isBehindLeaf: true });
+    Object.assign(site.nats, { mirror: [], mirrorShare: 1 });
+    // The binding begins inside the stream. Otherwise the list of subjects would contradict the mirror's answer.
+    await client.publish(EXCHANGE, "unbound");
+    await client.bind("work", "late");
+    for (let count = 0; count < 6; count++) await client.publish(EXCHANGE, "late");
     await sleep(20_000);
-    deepStrictEqual(await remaining(), "0 1 2 3 4 5");
+    deepStrictEqual((await client.browse("work")).length, 6);
   },
 
   "mirror-skips: a backlog survives beside a mirror that has only its end": async () => {
     const { site, handle, remaining } = await prepare({}, { isBehindLeaf: true });
     await handle("------");
-    site.nats.mirror = site.nats.messages.slice(-1);
+    Object.assign(site.nats, { mirror: site.nats.messages.slice(-1), mirrorShare: 1 });
     await sleep(20_000);
     deepStrictEqual(await remaining(), "0 1 2 3 4 5");
   },

@@ -3,6 +3,8 @@ import { PLANTED_IN_OWNER } from "./planted-owner.ts";
 import type { Patch } from "./source.ts";
 
 const WILDCARDS_UNNOTICED: Patch = ["util/wildcards.ts", "!NOT_LITERAL.test(subject)", "true"];
+/** The step of a conversion that follows the first of its checkpoints. */
+const SWITCH_TO_READER = "\n    await this.#step(queue, async (present) => {\n      if (usesReader(present)) return;";
 
 export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   ...PLANTED_IN_OWNER,
@@ -70,12 +72,13 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "rollback-trims": [["host/open-gateway.ts", "gateway.leader.rolledBack()", "undefined"]],
   "level-unknown": [["reader/reader-storage.ts", "lane?.isAtEnd === true)", "true)"]],
   "level-behind": [["owner/reads.ts", "storage.level.expect(last)", "undefined"]],
-  "mode-first": [["leader/conversion.ts", "await this.#checkpoint(queue);", ""]],
+  "mode-first": [["leader/conversion.ts", `await this.#checkpoint(queue);${SWITCH_TO_READER}`, SWITCH_TO_READER]],
   "slice-overtaken": [["owner/owner.ts", " || this.#gateways.areSlicing", ""]],
   "slice-unpaced": [["client/deliveries.ts", "this.#owner.paceSlices();", ""]],
   "body-reread": [["state/pull-policy.ts", "?.isEvicted === true", "?.message === undefined"]],
   "gap-occupied": [["reader/seek.ts", "return [...occupied];", "return [];"]],
   "filter-outdated": [["reader/stream-reader.ts", "feed.lane?.dropFilters();", ""]],
+  "filter-restored": [["reader/stream-reader.ts", " || position < this.#unfilteredUpTo", ""]],
   "filter-joined": [["reader/lane.ts", "this.#filteredUpTo = message.sequence", "undefined"]],
   "range-lost": [["reader/reader-storage.ts", "level.passed(message.sequence - 1)", "undefined"]],
 };

@@ -78,14 +78,14 @@ const racesWith = (
   },
 
   "crash-unrecorded: a kill around a restart of NATS flags every repeat": async () => {
-    const { site, follower, handle, remaining } = await prepare();
-    await handle("hh");
-    await Promise.all([
-      sleep(500).then(() => site.nats.restart(50)),
-      sleep(random.pick([0, 499, 500, 501, 1_000])).then(() => follower.kill()),
-    ]);
-    await sleep(10_000);
-    deepStrictEqual(await remaining(), "0! 1!");
+    for (const killAtMs of [0, random.pick([499, 500, 501]), 1_000]) {
+      const { site, leader, follower, handle, remaining } = await prepare();
+      await handle("hh");
+      await Promise.all([sleep(500).then(() => site.nats.restart(50)), sleep(killAtMs).then(() => follower.kill())]);
+      await sleep(10_000);
+      deepStrictEqual(await remaining(), "0! 1!");
+      leader.kill();
+    }
   },
 
   "stop-without-checkpoints: a stop that can store no checkpoint counts as a crash": async () => {

@@ -1,26 +1,23 @@
+// The gate's runs of the simulation of queues: random seeds, and all scenarios.
 import { expect, it } from "vitest";
-import { simulate } from "./launch.ts";
+import { SCENARIO_SEEDS, simulate } from "./launch.ts";
+import { PLANTED } from "./planted.ts";
+import { findFaultsWithoutScenario, findMisplacedPatches } from "./planted-checks.ts";
 
-it("whole gateways keep every law with 30 seeds, and leave no timer", async () => {
+const TIMEOUT = { timeout: 300_000 };
+
+it("whole gateways keep every law with 30 seeds, and leave no timer", TIMEOUT, async () => {
   expect(await simulate("1", "30")).toBe("0 of 30 runs failed\n");
 });
 
-it("each known race ends well", async () => {
-  expect(await simulate("1", "3", "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
+it("each known race ends well", TIMEOUT, async () => {
+  expect(await simulate(...SCENARIO_SEEDS, "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
 });
 
-it("the model skips the redelivery of a message that was deleted while its server lagged", async () => {
-  expect(await simulate("1800582", "1")).toBe("0 of 1 runs failed\n");
+it("the text that a planted fault replaces identifies one place in the source", () => {
+  expect(findMisplacedPatches(PLANTED)).toEqual([]);
 });
 
-it("a length limit counts a message that was lost on its way to the backlog's reader", async () => {
-  expect(await simulate("2001999", "1")).toBe("0 of 1 runs failed\n");
-});
-
-it("an owner that has ended schedules no checkpoint", async () => {
-  expect(await simulate("2003026", "1")).toBe("0 of 1 runs failed\n");
-});
-
-it("a lane that drops its filters reads up to the stream's end before it sets them again", async () => {
-  expect(await simulate("3000610", "1")).toBe("0 of 1 runs failed\n");
+it("each planted fault has a scenario of its name", async () => {
+  expect(await findFaultsWithoutScenario(PLANTED)).toEqual([]);
 });

@@ -58,8 +58,7 @@ function openPull(
         });
       requests.add(request);
       const overdue = at(time.now + OVERDUE_MS, () => requests.has(request) && lose(), process);
-      const send: PullSink["message"] = (message) =>
-        nats.losesDelivery() ||
+      const deliver: PullSink["message"] = (message) =>
         hear(1, () => {
           clock.sawMessage(message);
           sink.message(message);
@@ -67,8 +66,9 @@ function openPull(
       const ended: PullSink["ended"] = (missing, why) => hear(missing, () => sink.ended(missing, why));
       delivering.up(() => {
         const consumer = find();
-        if (consumer === undefined) ended(left, "gone");
-        else if (requests.has(request)) request.withdraw = consumer.model.request({ left, send, ended }, wait);
+        if (consumer === undefined) return ended(left, "gone");
+        const send: PullSink["message"] = (message) => nats.losesDelivery(message, consumer) || deliver(message);
+        if (requests.has(request)) request.withdraw = consumer.model.request({ left, send, ended }, wait);
       });
     },
     drain: async () => {

@@ -21,7 +21,7 @@ export function readsBehindLeaf(nats: Nats, { delivering }: Link) {
     return message;
   };
   const answerDirectly = (query: string) => {
-    const isMirror = nats.mirror !== undefined && random.chance(0.5);
+    const isMirror = nats.mirror !== undefined && random.chance(nats.mirrorShare);
     const message = search(query, isMirror ? { copy: nats.mirror } : nats.anyServer());
     const lines =
       message === undefined

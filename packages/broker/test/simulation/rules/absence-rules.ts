@@ -26,8 +26,10 @@ async function expectKept(resident: Resident) {
 
 const rulesIn = (vhost: string): Record<string, () => Promise<void>> => ({
   "expiry-kills: steps of NATS's clock delete no queue of a connected client": async () => {
-    const { site, other, resident } = await prepare(vhost);
+    const { site, home, other, resident } = await prepare(vhost);
     const neighbour = await Resident.on(site, other, vhost);
+    // This gateway is slow to replace its expired lease, so that the other one judges it first.
+    home.link.distanceMs = 100;
     for (const stepMs of [2_700, 10_000, -HOUR_MS, 3_200, HOUR_MS]) {
       site.nats.stepClocks(stepMs);
       await sleep(5_000 + 1_000 * random.next());

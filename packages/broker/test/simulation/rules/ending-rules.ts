@@ -170,6 +170,61 @@ export const ENDING_RULES: Readonly<Record<string, () => Promise<void>>> = {
     await stage.expectAllArrive();
   },
 
+  // The queue's messages expire in full storage, and the queue itself two seconds later. A deletion gives such dead
+  // letters up after ten seconds, but no client waits for an expiry.
+  "expiry-gives-up: an unused queue waits as long as the storage is full": async () => {
+    const stage = await filled({ policy: DELAY });
+    stage.site.setFull(true);
+    await sleep(30_000);
+    stage.site.setFull(false);
+    await stage.expectAllArrive();
+  },
+
+  // The target is missing when the messages are rejected, so no queue takes the first attempt of their dead letters.
+  "target-unawaited: at-least-once keeps rejected messages until their target exists": async () => {
+    const { client, takeAll } = await filled({ type: "quorum", policy: AT_LEAST_ONCE });
+    await client.delete("dead");
+    await (await takeAll())();
+    await sleep(5_000);
+    await client.declare("dead");
+    await sleep(5_000);
+    deepStrictEqual(await client.count("dead"), MESSAGES);
+  },
+
+  // The queue gets a length limit during an outage. It gives up only its first three messages, and is then congested.
+  // When their dead letters are stored, the purge has to wait for further rounds, because it removes the other messages
+  // over the limit without theirs.
+  "one-round: a purge waits for all dead letters of a congested queue": async () => {
+    const { client, beginOutage } = await filled();
+    for (let index = 0; index < 3 * MESSAGES; index++) await client.publish("", "work");
+    beginOutage(5_000);
+    await client.setPolicy("work", { "max-length": 1 });
+    await sleep(2_000);
+    await client.purge("work");
+    deepStrictEqual(await client.count("dead"), 4 * MESSAGES - 1);
+  },
+
+  // The queue has more messages than its owner keeps in memory, so a cursor measures it when it gets a limit. One
+  // delivery of that cursor is lost, and the later ones arrive. Without the lost message, the queue would keep one too
+  // many, which the purge would remove without its dead letter.
+  "gap-unmeasured: a length limit counts a message that was lost on its way to the backlog's reader": async () => {
+    setLimit("state/queue-state.ts MAX_SMALL_QUEUE_MESSAGES", 1);
+    setLimit("state/pull-policy.ts REMOVAL_BATCH", 1);
+    const { site, client } = await filled({ type: "quorum" });
+    const { nats } = site;
+    const lost = nats.above(["amqp._.work"], 0).at(-2);
+    let isLost = false;
+    nats.losesDelivery = ({ sequence }, consumer) => {
+      if (isLost || sequence !== lost?.sequence || !nats.cursors.has(consumer)) return false;
+      isLost = true;
+      return true;
+    };
+    await client.setPolicy("work", { "max-length": MESSAGES - 2 });
+    await client.purge("work");
+    ok(isLost, "no cursor has read the backlog");
+    deepStrictEqual(await client.count("dead"), 2);
+  },
+
   "ending: a use during the wait keeps an unused queue": async () => {
     const { client, spec, beginOutage } = await filled({ policy: DELAY });
     beginOutage(9_000);
@@ -224,8 +279,10 @@ export const ENDING_RULES: Readonly<Record<string, () => Promise<void>>> = {
     await stage.expectAllArrive();
   },
 
-  "ending: rejections that were lost on their way to the owner count too": async () => {
+  "rejections-unasked: rejections that were lost on their way to the owner count too": async () => {
     const stage = await filled();
+    // A consumer without credit keeps the queue on the leader, so that the rejections have to cross gateways.
+    await stage.connect().consume("work", 0, () => undefined);
     const rejectAll = await stage.takeAll();
     stage.site.nats.losesFrame = () => true;
     void rejectAll();

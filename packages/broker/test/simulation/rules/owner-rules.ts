@@ -5,6 +5,7 @@ import { deepStrictEqual, ok, rejects } from "node:assert";
 import { Crashes } from "../../../../core/src/gateways/crashes.ts";
 import { DeadGateways } from "../../../../core/src/leader/dead-gateways.ts";
 import type { QueueSpec } from "../../../../core/src/ports/virtual-host.ts";
+import { CheckpointPace } from "../../../../core/src/queue/checkpoint-pace.ts";
 import { LocalQueues } from "../../../../core/src/queue/local-queues.ts";
 import { Client, type Received } from "../client.ts";
 import { prepare } from "../prepare.ts";
@@ -326,6 +327,24 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     }
     const client = new Client(site, await site.start());
     deepStrictEqual((await client.get("work"))?.seen.redelivered, true);
+  },
+
+  // The gateway is cut off, so its owner ends with an acknowledgement that no checkpoint has. A late event then makes
+  // that owner take one more step. A checkpoint's timer from that step could outlast the gateway.
+  "checkpoint-after-end: an owner that has ended schedules no checkpoint": async () => {
+    const { client, follower, handle } = await prepare();
+    await handle("h");
+    const { owner } = (await own(client)).queue.claim;
+    follower.link.disconnect(60_000);
+    client.settle([...client.held][0] as Received, "ack");
+    await sleep(RECOVERY_MS);
+    const { add } = CheckpointPace.prototype;
+    let scheduled = 0;
+    CheckpointPace.prototype.add = () => void scheduled++;
+    await follower.run(() => owner?.gatewayExpired());
+    await sleep(1_000);
+    CheckpointPace.prototype.add = add;
+    ok(scheduled === 0, "the ended owner has scheduled a checkpoint");
   },
 
   "a queue that is declared after a kill of NATS and a gateway flags nothing, and keeps its length limit": async () => {

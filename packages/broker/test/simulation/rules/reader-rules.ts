@@ -82,6 +82,24 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual(received.length, 24);
   },
 
+  // A count waits for the stream's end, which the lane's filters hide. The gap is too short to be worth a search, so
+  // the lane drops its filters. The first messages that it then reads are all for another queue, and must not make it
+  // set the filters again, because each further search would only drop them.
+  "filter-restored: a lane that drops its filters reads up to the stream's end before it sets them again": async () => {
+    const { site, client } = await filterLane();
+    const { jetstream } = client.gateway;
+    const { openCursor } = jetstream;
+    let unfilteredCursors = 0;
+    jetstream.openCursor = (filters, ...others) => {
+      if (filters[0] === ">") unfilteredCursors++;
+      return openCursor(filters, ...others);
+    };
+    const other = site.nats.messages.findLast(({ subject }) => subject === "amqp._.unread");
+    site.nats.store(Array(200).fill(other));
+    deepStrictEqual(await client.count("work"), 0);
+    ok(unfilteredCursors === 1, `the lane has dropped its filters ${unfilteredCursors} times`);
+  },
+
   "binding-unannounced: an owner that hears of a binding late still gets the messages that were routed by it":
     async () => {
       const { site, client, connect } = await prepare();
@@ -107,7 +125,11 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
   "doubt-displaces: acknowledgements that an owner's crash has lost push out no held message": async () => {
     setLimit("state/queue-state.ts MAX_SMALL_QUEUE_MESSAGES", 1);
     setLimit("state/pull-policy.ts REMOVAL_BATCH", 1);
-    const { site, follower, handle, remaining } = await prepare({ policy: { maxLength: 2 } });
+    const { site, follower, client, handle, remaining } = await prepare({ policy: { maxLength: 2 } });
+    // The leader may own a queue with a limit at first. A consumer draws the queue to the gateway that will crash.
+    const cancel = await client.consume("work", 0, () => undefined);
+    await sleep(5_000);
+    await cancel();
     await handle("h");
     site.nats.loses = (subject) => subject.includes("$pos");
     await handle("aaaa");

@@ -31,6 +31,25 @@ async function besideTraffic() {
   return { ...prepared, received, flow };
 }
 
+/** An idle queue with a time to live watches the head of its backlog, and must read nothing further. */
+async function watchHead(type: "classic" | "quorum") {
+  const { site, client, follower, leader, handle, remaining } = await prepare({ type, policy: { ttl: 300_000 } });
+  site.bodyBytes = () => 5_000;
+  await handle("-".repeat(10));
+  await client.count("work");
+  await sleep(10_000);
+  let reads = 0;
+  for (const { jetstream } of [leader, follower]) {
+    const { readMessage } = jetstream;
+    jetstream.readMessage = (sequence) => readMessage(sequence).finally(() => reads++);
+  }
+  deepStrictEqual(await client.count("work"), 10);
+  await sleep(10_000);
+  deepStrictEqual(reads, 0);
+  ok((site.nats.consumers.get("work")?.model.state.ackPending ?? 0) <= 1, "it has pulled more than its head");
+  deepStrictEqual(await remaining(), "0 1 2 3 4 5 6 7 8 9");
+}
+
 export const SLICE_RULES: Readonly<Record<string, () => Promise<void>>> = {
   "slice-overtaken: a waiting consumer gets a sliced requeue in the queue's order": async () => {
     useTinySlices();
@@ -130,26 +149,10 @@ export const SLICE_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual([(await connect().purge("work")).messages, await remaining()], [20, ""]);
   },
 
-  "body-reread: an idle queue that watches the head of its backlog reads nothing further": async () => {
-    const { site, client, follower, leader, handle, remaining } = await prepare({
-      ...anyType(),
-      policy: { ttl: 300_000 },
-    });
-    site.bodyBytes = () => 5_000;
-    await handle("-".repeat(10));
-    await client.count("work");
-    await sleep(10_000);
-    let reads = 0;
-    for (const { jetstream } of [leader, follower]) {
-      const { readMessage } = jetstream;
-      jetstream.readMessage = (sequence) => readMessage(sequence).finally(() => reads++);
-    }
-    deepStrictEqual(await client.count("work"), 10);
-    await sleep(10_000);
-    deepStrictEqual(reads, 0);
-    ok((site.nats.consumers.get("work")?.model.state.ackPending ?? 0) <= 1, "it has pulled more than its head");
-    deepStrictEqual(await remaining(), "0 1 2 3 4 5 6 7 8 9");
-  },
+  "an idle classic queue that watches the head of its backlog reads nothing further": () => watchHead("classic"),
+
+  "body-reread: an idle quorum queue that watches the head of its backlog reads nothing further": () =>
+    watchHead("quorum"),
 
   "idle-reads: a gateway whose consumers wait reads no traffic of others, and delays no count and no trim":
     async () => {

@@ -28,11 +28,11 @@ const ADDRESSES = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"];
 const PREFETCH = 5;
 /** A stop allows a second between a session's settlement and its state. */
 const MAX_STATE_PAUSE_MS = 900;
-const MAX_DETAIL_CHARS = 24_000;
-const QUOTA_EXCEEDED = "amqp:resource-limit-exceeded";
+export const MAX_DETAIL_CHARS = 24_000;
+export const QUOTA_EXCEEDED = "amqp:resource-limit-exceeded";
 /** From the year 1, at which .NET's ticks begin. */
 const TICKS_EPOCH_MS = 62_135_596_800_000;
-const OUTCOMES = {
+export const OUTCOMES = {
   completed: { type: "accepted" },
   abandoned: FAILED,
   defered: { ...FAILED, undeliverableHere: true } as Outcome,
@@ -61,7 +61,7 @@ function checkRefusal({ isUnpaid }: World, name: string) {
 }
 
 /** An outcome with a long description or property. */
-function withDetail(status: keyof typeof OUTCOMES, text: string): Outcome {
+export function withDetail(status: keyof typeof OUTCOMES, text: string): Outcome {
   if (status !== "suspended") return { ...OUTCOMES[status], messageAnnotations: fields({ text }) } as Outcome;
   return {
     type: "rejected",

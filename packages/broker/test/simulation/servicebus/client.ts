@@ -180,11 +180,12 @@ export class Client {
     );
   }
 
-  async settle(delivery: IncomingDelivery, outcome: StateInput) {
+  async settle(delivery: IncomingDelivery, outcome: StateInput, timeoutMs?: number) {
     delivery.settle(outcome);
     const { state } = await this.#until(
       (event) => (event.type === "settled" && event.deliveries.includes(delivery) ? event : undefined),
       delivery.link,
+      timeoutMs,
     );
     if (state?.type === "rejected" && state.error !== undefined) throw new Failure(state.error.condition);
   }

@@ -2,10 +2,10 @@
 import { ok } from "node:assert";
 import { sleep } from "../time.ts";
 import { Client } from "./client.ts";
+import { JOB } from "./prepare.ts";
 import { type BusGateway, BusSite } from "./site.ts";
 
 const HOUR_MS = 3_600_000;
-const JOB = { body: { type: "amqp-value", value: "job" } } as const;
 
 /**
  * Runs a scenario on a gateway that shares its machine's clock with NATS. `step` resolves when the gateway knows the

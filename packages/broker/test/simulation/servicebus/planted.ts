@@ -1,7 +1,7 @@
 // Known faults of Service Bus, as changes of the source that take their remedies out. A scenario has to find each.
 import type { Patch } from "../source.ts";
 
-export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> = {
+export const PLANTED_IN_SERVICE_BUS = {
   "outage-idle": [
     ["gateways/verdicts.ts", "limitMs && !this.hasDoubt()", "limitMs"],
     [
@@ -35,5 +35,14 @@ export const PLANTED_IN_SERVICE_BUS: Readonly<Record<string, readonly Patch[]>> 
   ],
   "retries-unpaced": [["queue/settlement.ts", "Math.ceil(returnAt - now)", "10_000"]],
   "room-unpaid": [["nats/write-kinds.ts", ", isPrepaid: true }", " }"]],
+  "expiry-unleased": [["queue/settlement.ts", "isTakenOver ? undefined : this.#store.catchUp()", "undefined"]],
+  "adoption-unawaited": [["src/lock-requests.ts", "?.adoptions.find(", "?.find("]],
+  "commit-outdated": [["links/outcomes.ts", "this.#queue.find(delivered.token) ?? ", ""]],
+  "token-revived": [["queue/queue.ts", " && !this.orphans.mayHaveToken(message, record)", ""]],
+  "record-forgotten": [["queue/records.ts", "writes === this.#writes", "true"]],
+  "silence-kept": [["nats/announcements.ts", "this.#silent.clear();", ""]],
+  "refusal-early": [["queue/settlement.ts", "throw unstoredRefusal()", "undefined"]],
+  "request-unawaited": [["links/jobs.ts", "this.#requests === 0", "true"]],
+  "late-job-unawaited": [["server/job-wait.ts", "during the wait.\n      await awaitOwn();", "during the wait."]],
   "details-uncut": [["queue/settlement.ts", 'if (kind !== "failure") continue;', ""]],
-};
+} as const satisfies Record<string, readonly Patch[]>;

@@ -95,16 +95,9 @@ async function produce(world: World, send: (producer: Producer) => Promise<unkno
  * have ended.
  */
 async function exhaustReserve(world: World, isNeeded = () => false) {
-  const { nats } = world.site;
-  const data = Buffer.alloc(Math.floor(STORAGE_LIMIT_BYTES * 0.98) - nats.stream.bytes);
-  nats.stream.publish({ subject: "amqp-sb.$ballast", head: "", data });
-  // A gateway keeps to the limit only for the bytes that it knows of, and these came from another NATS client. The
-  // first reading may join one that began before them.
-  for (const { core, serviceBus } of world.site.running)
-    for (const { store } of serviceBus.streams)
-      void core.run(() => store.admission.readRoom().then(() => store.admission.readRoom()));
+  const removeBallast = world.site.exhaustReserve();
   while (!world.haveFaultsEnded || isNeeded()) await sleep(100);
-  nats.stream.purge("amqp-sb.$ballast");
+  removeBallast();
 }
 
 /** Waits until the live messages behind the kept ones are received, and checks the law of progress meanwhile. */

@@ -1,30 +1,20 @@
-// Runs that make a known fault likely. A title's prefix is that fault's name in planted.ts.
+// The scenarios of Service Bus. The prefix of a name is the fault of planted.ts that the scenario finds.
+import { ok } from "node:assert";
+import { IDLE_SWEEP_INTERVAL_MS } from "../../../../servicebus/src/entities/idle.ts";
+import { sleep } from "../time.ts";
+import { ADOPTION_RULES } from "./adoption-rules.ts";
 import { CLOCK_RULES } from "./clock-rules.ts";
-import { adoptBesideOutdatedHolder, adoptDuringStop } from "./moving-locks.ts";
+import { prepare } from "./prepare.ts";
 import { randomRun } from "./run.ts";
+import { STOP_RULES } from "./stop-rules.ts";
+import { STORAGE_RULES } from "./storage-rules.ts";
+import { TOKEN_RULES } from "./token-rules.ts";
 
 const JOBS = { applications: ["jobs"], gateways: 2, lockMs: 20_000, hasLongOutage: false };
 const EXHAUSTED = { ...JOBS, applications: ["exhaustion"], faultMs: [50], expires: false };
 
-export const SCENARIOS: Record<string, () => Promise<void>> = {
-  ...CLOCK_RULES,
-  "outage-idle: a long outage deletes no queue": () =>
-    randomRun({ ...JOBS, gateways: 1, faults: ["cut"], hasLongOutage: true }),
-  "due-unlimited: due messages wait for room": () => randomRun({ ...JOBS, applications: ["schedules"] }),
-  "adoption-unstored: a returning gateway leaves a moved lock alone": () =>
-    randomRun({ ...JOBS, maxDeliveryCount: 1, faults: ["cut"], faultMs: [15_000] }),
-  "crash-forgotten: a lock outlasts the crash of the only gateway": () =>
-    randomRun({ ...JOBS, gateways: 1, faults: ["crash"], expires: true }),
-  "growth-unmeasured: long descriptions stay within the storage's limit": () =>
-    randomRun({ ...JOBS, applications: ["jobs", "ballast"], faults: ["cut"], faultMs: [50], expires: false }),
-  "credit-trusted: a stop waits for a session's state": () =>
-    randomRun({ ...JOBS, applications: ["sessions"], faults: ["stop"] }),
-  "deleted-unawaited: a stop waits for deleted messages": () =>
-    randomRun({ ...JOBS, applications: ["deletions"], faults: ["stop"] }),
-  "address-ignored: a stop keeps an application's connections open": () => randomRun({ ...JOBS, faults: ["stop"] }),
-  "stop-unlocks: a lock outlasts a stop": () => randomRun({ ...JOBS, faults: ["stop"] }),
-  "last-stop-unlocks: a lock outlasts the stop of the only gateway": () =>
-    randomRun({ ...JOBS, gateways: 1, faults: ["stop"] }),
+/** Random runs whose applications meet their fault many times, so that every seed finds it. */
+const WORKLOADS: Readonly<Record<string, () => Promise<void>>> = {
   "refusal-locked: a completion after a refusal deletes nothing": () => randomRun({ ...EXHAUSTED, faults: ["pause"] }),
   "token-unvoided: no gateway adopts a refused lock": () => randomRun({ ...EXHAUSTED, faults: ["pause"] }),
   "token-unshared: a refused lock stays void after a stop or crash": () =>
@@ -33,11 +23,28 @@ export const SCENARIOS: Record<string, () => Promise<void>> = {
     randomRun({ ...JOBS, applications: ["prefetch", "exhaustion"], faults: ["pause"], faultMs: [50] }),
   "retries-unpaced: kept messages do not starve live ones": () =>
     randomRun({ ...JOBS, applications: ["backlog"], faults: ["pause"], faultMs: [50] }),
-  "room-unpaid: the last message of full storage is settled": () =>
-    randomRun({ ...EXHAUSTED, applications: ["flood"], faults: ["pause"] }),
   "details-uncut: long descriptions refuse no settlement": () =>
     randomRun({ ...EXHAUSTED, applications: ["jobs", "ballast"], faults: ["pause"] }),
-  "a stop waits for a lock that is moving to its gateway": adoptDuringStop,
-  "a lock moves to a gateway that still has an earlier one": () => adoptBesideOutdatedHolder("outdated"),
-  "a lock moves although another gateway still has an earlier one": () => adoptBesideOutdatedHolder("third"),
+};
+
+export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
+  ...CLOCK_RULES,
+  ...ADOPTION_RULES,
+  ...TOKEN_RULES,
+  ...STOP_RULES,
+  ...STORAGE_RULES,
+  ...WORKLOADS,
+
+  // The gateway notes the queue's last use, and is then cut off for longer than the queue may be idle. It checks for
+  // idle entities twice before a client returns.
+  "outage-idle: a long outage deletes no queue": async () => {
+    const { gateways, client } = await prepare(1, { AutoDeleteOnIdle: "PT5M" });
+    const [{ core, serviceBus }] = gateways;
+    const outageMs = 400_000;
+    client.close();
+    await sleep(IDLE_SWEEP_INTERVAL_MS + 10_000);
+    core.link.disconnect(outageMs);
+    await sleep(outageMs + 2 * IDLE_SWEEP_INTERVAL_MS);
+    ok(await core.run(() => serviceBus.administration.get("jobs")), "the queue is deleted");
+  },
 };

@@ -33,6 +33,8 @@ export interface BusGateway {
   readonly core: Gateway;
   readonly serviceBus: ServiceBus;
   readonly connections: Connections;
+  /** Its connections to the model of NATS, without those of its core. */
+  readonly natsConnections: readonly Connection[];
   /** Each ends a client's socket, when the process dies. */
   readonly sockets: Set<() => void>;
   /** It has crashed, or has begun to stop. */
@@ -68,12 +70,39 @@ export class BusSite {
     core.connections.add({ lose: () => core.run(() => gateway.connections.closeAll("NATS is unavailable")) });
     this.#started.push(gateway);
     note(`g${core.number} serves`);
+    return gateway;
   }
 
   crash(gateway: BusGateway) {
     gateway.hasEnded = true;
     gateway.core.kill();
     for (const end of gateway.sockets) end();
+  }
+
+  /** Nothing from NATS reaches the gateway for that long, but its own requests arrive. */
+  holdBack({ core: { link }, natsConnections }: BusGateway, ms: number) {
+    for (const connection of [link.publishing, link.delivering, ...natsConnections]) connection.holdBack(ms);
+  }
+
+  /** The bucket refuses the writes of this gateway, or again of none, so that the gateway can hold no lease. */
+  refuseLease(gateway: BusGateway | undefined) {
+    this.#site.nats.refusesKey = (_, link) => link === gateway?.core.link;
+  }
+
+  /**
+   * Another NATS client fills the storage so far that it takes no record of a settlement. Returns the function that
+   * removes this ballast.
+   */
+  exhaustReserve() {
+    const { stream } = this.nats;
+    const data = Buffer.alloc(Math.floor(STORAGE_LIMIT_BYTES * 0.98) - stream.bytes);
+    stream.publish({ subject: "amqp-sb.$ballast", head: "", data });
+    // A gateway keeps to the limit only for the bytes that it knows of, and these came from another NATS client. The
+    // first reading may join one that began before them.
+    for (const { core, serviceBus } of this.running)
+      for (const { store } of serviceBus.streams)
+        void core.run(() => store.admission.readRoom().then(() => store.admission.readRoom()));
+    return () => void stream.purge("amqp-sb.$ballast");
   }
 
   async restartNats(ms: number) {
@@ -104,9 +133,10 @@ export class BusSite {
       if (text.includes(" was deleted: ")) violate(`an entity in use is not deleted: ${text}`);
     };
     const log = { debug: () => undefined, info: line, warn: line, error: line };
+    const [publishing, delivering] = [new Connection(core.link), new Connection(core.link)];
     const serviceBus = await ServiceBus.open({
-      publishing: this.#connect(core.link),
-      delivering: this.#connect(core.link),
+      publishing: this.#connect(core.link, publishing),
+      delivering: this.#connect(core.link, delivering),
       stream: STREAM,
       maxBytes: STORAGE_LIMIT_BYTES,
       natsTimeout: NATS_TIMEOUT_MS,
@@ -131,11 +161,11 @@ export class BusSite {
       product: "simulated",
       clusterName: () => "simulated",
     });
-    return { core, serviceBus, connections, sockets: new Set(), jobs: new Set(), hasEnded: false };
+    const natsConnections = [publishing, delivering];
+    return { core, serviceBus, connections, natsConnections, sockets: new Set(), jobs: new Set(), hasEnded: false };
   }
 
-  #connect(link: Link) {
-    const way = new Connection(link);
+  #connect(link: Link, way: Connection) {
     const client = new ModelClient(this.nats, {
       isUp: () => link.isUp,
       up: (task) => way.up(task),

@@ -22,6 +22,12 @@ interface ApiRequest {
   readonly subjects_filter?: string;
 }
 
+interface DelayedAnswer {
+  readonly ms: number;
+  isFor(request: Published): boolean;
+  onServed(): void;
+}
+
 const API = /^\$JS\.API\.(INFO|\w+\.(?:MSG\.)?\w+)(?:\.[^.]+\.?(.*))?$/;
 const EMPTY = Buffer.alloc(0);
 const iso = (time = 0) => new Date(time).toISOString();
@@ -32,6 +38,9 @@ export class ModelServer implements Router {
   peakBytes = 0;
   /** Changes with each restart. */
   id = "model";
+  /** The publishes that never arrive. */
+  loses: (message: Published) => boolean = () => false;
+  #delayed: DelayedAnswer | undefined;
   #config: Pick<ApiRequest, "subjects"> | undefined;
   readonly #consumers = new Map<string, ModelConsumer>();
   /** By subject. Only a wildcard in the last token matches. */
@@ -58,6 +67,16 @@ export class ModelServer implements Router {
     }
   }
 
+  /**
+   * Delays JetStream's answer to the next matching request, so that later messages overtake it. Resolves when that
+   * request has taken effect.
+   */
+  delayAnswer(isFor: DelayedAnswer["isFor"], ms: number): Promise<void> {
+    return new Promise((onServed) => {
+      this.#delayed = { ms, isFor, onServed };
+    });
+  }
+
   deliveriesOf(consumer: string): number {
     return this.#consumers.get(consumer)?.info.delivered.consumer_seq ?? 0;
   }
@@ -81,6 +100,7 @@ export class ModelServer implements Router {
   }
 
   publish(message: Published, reply: string) {
+    if (this.loses(message)) return;
     const { subject, data } = message;
     const [, verb, consumer = ""] = API.exec(subject) ?? [];
     let answer: object | undefined;
@@ -88,7 +108,17 @@ export class ModelServer implements Router {
     else if (subject.startsWith("$JS.ACK.")) this.#acknowledge(message, reply);
     else if (this.#config?.subjects.some((filter) => matches(filter, subject))) answer = this.stream.publish(message);
     else this.send(subject, message, reply);
-    if (answer !== undefined) this.send(reply, { subject: reply, head: "", data: Buffer.from(JSON.stringify(answer)) });
+    if (answer !== undefined) this.#reply(message, reply, answer);
+  }
+
+  #reply(request: Published, inbox: string, answer: object) {
+    const data = Buffer.from(JSON.stringify(answer));
+    const send = () => this.send(inbox, { subject: inbox, head: "", data });
+    const delayed = this.#delayed;
+    if (delayed?.isFor(request) !== true) return send();
+    this.#delayed = undefined;
+    setTimeout(send, delayed.ms);
+    delayed.onServed();
   }
 
   #interested(subject: string): Subscriber[] {
