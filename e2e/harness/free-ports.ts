@@ -4,8 +4,8 @@
 import { createSocket, type Socket } from "node:dgram";
 import { createServer } from "node:net";
 
-/** `AMQP_TEST_PORTS=FIRST-LAST` narrows the range on a shared machine. */
-const [FIRST = 12_000, LAST = 32_000] = process.env.AMQP_TEST_PORTS?.split("-").map(Number) ?? [];
+/** `TEST_PORTS=FIRST-LAST` narrows the range on a shared machine. */
+const [FIRST = 12_000, LAST = 32_000] = process.env.TEST_PORTS?.split("-").map(Number) ?? [];
 /** More than one test file uses. */
 const MAX_RESERVED = 500;
 

@@ -169,11 +169,9 @@ function launch(options: GatewayOptions, dataDir: string): Launch {
   const [program, ...first] = options.program ?? [process.execPath, BIN];
   const child = spawn(program, [...first, ...flags], {
     // Gateways trust only the CAs that their test names. Loading a machine's bundle takes a tenth of a start.
-    // A gateway would warn that AMQP_TEST_PORTS is a misspelled setting.
     env: {
       ...process.env,
       NODE_EXTRA_CA_CERTS: undefined,
-      AMQP_TEST_PORTS: undefined,
       LOG_LEVEL: "debug",
       ...acceptedRisks(options),
       ...options.env,

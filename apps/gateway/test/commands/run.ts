@@ -11,15 +11,11 @@ export async function runCommand(args: readonly string[]): Promise<string> {
   };
   const spies = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, "write").mockImplementation(write));
   const { exitCode } = process;
-  // A command would warn that this variable of the harness is no setting.
-  const ports = process.env.AMQP_TEST_PORTS;
-  vi.stubEnv("AMQP_TEST_PORTS", undefined);
   try {
     await program().parseAsync(args, { from: "user" });
     return process.exitCode ? `${output}exit ${process.exitCode}` : output;
   } finally {
     process.exitCode = exitCode;
-    vi.stubEnv("AMQP_TEST_PORTS", ports);
     for (const spy of spies) spy.mockRestore();
   }
 }
