@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
 import { startProxy } from "../harness/faults/proxy.ts";
-import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
+import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { opsPort, scrape } from "../harness/gateways/ops.ts";
 import { type NatsCluster, SYSTEM_ACCOUNT } from "../harness/nats/cluster.ts";
 import { ownTime } from "../harness/own-time.ts";
@@ -22,11 +22,11 @@ async function startBehind(cluster: NatsCluster, addresses: readonly (() => stri
   );
   for (const proxy of proxies) onTestFinished(proxy.close);
   const NATS_URL = proxies.map(({ port }) => `nats://127.0.0.1:${port}`).join(",");
-  return await bootGateway({ env: { NATS_URL, AMQP_STREAM_REPLICAS: "3", ...more }, args: ["--ops-port", "0"] });
+  return await startGateway({ env: { NATS_URL, AMQP_STREAM_REPLICAS: "3", ...more }, args: ["--ops-port", "0"] });
 }
 
 /** Starts a gateway that knows all servers, and whose connections begin on the given ones in turn. */
-async function startOn(cluster: NatsCluster, first: readonly string[], env: object): Promise<BootedGateway> {
+async function startOn(cluster: NatsCluster, first: readonly string[], env: object): Promise<Gateway> {
   let [forced, connects] = [first, 0];
   const addresses = cluster.servers.map((server) => () => forced[connects++ % forced.length] ?? server.name);
   const gateway = await startBehind(cluster, addresses, env);
@@ -38,7 +38,7 @@ async function startOn(cluster: NatsCluster, first: readonly string[], env: obje
  * Consumes one queue through all gateways. Returns a function that waits until each has delivered, declared and
  * deleted, and resolves to the times of the deliveries.
  */
-async function shareQueue(gateways: readonly BootedGateway[]): Promise<() => Promise<number[]>> {
+async function shareQueue(gateways: readonly Gateway[]): Promise<() => Promise<number[]>> {
   const channels = await Promise.all(gateways.map(async ({ port }) => channelOf(await login(port, GUEST))));
   const served = new Set<unknown>();
   for (const channel of channels) {
@@ -84,7 +84,7 @@ it.for(CASES)(
   async ({ places, cut, profile, leader }) => {
     const cluster = await startCluster({ partitionable: true, conf: SYSTEM_ACCOUNT });
     const entities = entityFile([0, 1].map((n) => ({ Name: `servicebus-${n}`, Properties: { LockDuration: "PT5S" } })));
-    const gateways: BootedGateway[] = [];
+    const gateways: Gateway[] = [];
     for (const first of places)
       gateways.push(
         await startOn(cluster, first, {

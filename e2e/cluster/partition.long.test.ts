@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, expect, it, onTestFinished } from "vitest";
 import { PARTITIONS } from "../harness/faults/network.ts";
 import { freePort } from "../harness/free-ports.ts";
-import { bootGateway } from "../harness/gateways/booted.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
@@ -28,7 +28,7 @@ it.for(PARTITIONS)(
     // A Service Bus message that was on its way through the lost server returns when its lock ends.
     const entities = entityFile([0, 1].map((n) => ({ Name: `servicebus-${n}`, Properties: { LockDuration: "PT5S" } })));
     const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_SERVICEBUS_CONFIG: entities };
-    const gateways = [await bootGateway({ env }), await bootGateway({ env })];
+    const gateways = [await startGateway({ env }), await startGateway({ env })];
     const pulses = await Promise.all(
       gateways.flatMap(({ port }, n) => PROTOCOLS.map((protocol) => Pulse.start(protocol, port, `${protocol}-${n}`))),
     );
@@ -79,9 +79,9 @@ it("starts, and accepts new NATS logins, during a partition", { timeout: 3 * PAT
   const accounts = join(temporaryFolder("accounts"), "accounts.json");
   writeFileSync(accounts, JSON.stringify({ ACME: own }));
   const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_AUTH: "nats", AMQP_NATS_ACCOUNTS: accounts };
-  await (await bootGateway({ env })).stop();
+  await (await startGateway({ env })).stop();
   cluster.isolate(cluster.server("n1"), "routes");
-  const { port } = await bootGateway({ env });
+  const { port } = await startGateway({ env });
   await Promise.all(
     logins.map((admin) => runScenario({ port, prefix: admin.user, protocols: ["amqp091"], logins: { admin } })),
   );
@@ -92,7 +92,7 @@ it("is not ready while only the Service Bus stream is unavailable", async () => 
   onTestFinished(() => cluster.stop());
   const ops = await freePort();
   const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_SERVICEBUS_CONFIG: entityFile([]) };
-  await bootGateway({ env, args: ["--ops-port", `${ops}`] });
+  await startGateway({ env, args: ["--ops-port", `${ops}`] });
   const readiness = async () => await (await fetch(`http://127.0.0.1:${ops}/readyz`)).text();
   const { config } = await until(async () => (await cluster.ask<{ config: object }>("STREAM.INFO.AMQP_SB")) ?? false);
   const update = JSON.stringify({ ...config, num_replicas: 1 });

@@ -4,7 +4,7 @@ import { SETTINGS } from "@amqp/gateway";
 import { connect } from "amqplib";
 import { afterAll, describe, expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
-import { bootGateway } from "../harness/gateways/booted.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { ask, opsPort } from "../harness/gateways/ops.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { entityFile } from "../harness/servicebus/entity-file.ts";
@@ -32,7 +32,7 @@ const documented = read("../docs/reference/metrics.md");
 describe("deploy/", () => {
   it("asks Prometheus for metrics that a gateway has", async () => {
     const env = { AMQP_SERVICEBUS_CONFIG: entityFile([{ Name: "orders" }]), AMQP_SERVICEBUS_ADMIN_PORT: "none" };
-    const gateway = await bootGateway({
+    const gateway = await startGateway({
       args: ["--ops-port", "0", "--stream-max-bytes", "100000000", "--max-replicated-queues", "9"],
       env,
     });

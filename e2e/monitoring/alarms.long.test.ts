@@ -4,7 +4,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { readStream } from "../harness/amqplib/read-stream.ts";
-import { bootGateway } from "../harness/gateways/booted.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { opsPort, scrape } from "../harness/gateways/ops.ts";
 import { NatsTap } from "../harness/nats/tap.ts";
 import { connect, connectionString, entityFile } from "../harness/servicebus/namespace.ts";
@@ -19,7 +19,7 @@ it("names every stalled queue, late message and unavailable stream, and nothing 
   const tap = await NatsTap.start(nats.port);
   const entities = entityFile([{ Name: "jobs" }]);
   const env = { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: entities };
-  const gateway = await bootGateway({ env, args: ["--ops-port", "0", "--management-port", "0"] });
+  const gateway = await startGateway({ env, args: ["--ops-port", "0", "--management-port", "0"] });
   onTestFinished(() => gateway.stop());
   const alarms = async () => [...(await scrape(opsPort(gateway))).keys()].filter((name) => ALARM.test(name)).sort();
   const channel = await channelOn(gateway);

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { connect as connectTo } from "amqplib";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { channelOf } from "../harness/amqplib/logins.ts";
-import { bootGateway } from "../harness/gateways/booted.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
@@ -31,7 +31,7 @@ it.skipIf(withoutTools)(
     };
     const args = ["--ops-port", "0", "--management-port", "0"];
     // The first gateway leads and judges the queues. The consumers are on the second one.
-    const [gateway, second] = [await bootGateway({ env, args }), await bootGateway({ env, args })];
+    const [gateway, second] = [await startGateway({ env, args }), await startGateway({ env, args })];
     const http = new Http(managementUrl(gateway), "admin:secret");
     const texts = async (): Promise<string> => JSON.stringify((await http.get("status")).troubles);
     const open = async (name: string, { port } = second) => {

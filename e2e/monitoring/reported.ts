@@ -6,8 +6,8 @@ import { promisify } from "node:util";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import { promtool, root } from "../deployment/tools.ts";
-import type { BootedGateway } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
+import type { Gateway } from "../harness/gateways/gateway.ts";
 import { managementUrl } from "../harness/gateways/http.ts";
 import { opsPort, type Samples, scrape } from "../harness/gateways/ops.ts";
 import { temporaryFolder } from "../harness/owned.ts";
@@ -37,7 +37,7 @@ export async function expectAlerts(samples: Samples, alerts: readonly string[]):
   await promisify(execFile)(promtool, ["test", "rules", file]);
 }
 
-export async function openOverview(gateway: BootedGateway, user: string, password: string): Promise<Page> {
+export async function openOverview(gateway: Gateway, user: string, password: string): Promise<Page> {
   const browser = await launchBrowser();
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
@@ -48,7 +48,7 @@ export async function openOverview(gateway: BootedGateway, user: string, passwor
 
 /** Only the topology leader has some troubles among its metrics, so name every gateway that may lead. */
 export async function expectReported(
-  gateways: BootedGateway | readonly BootedGateway[],
+  gateways: Gateway | readonly Gateway[],
   natsUrl: string,
   page: Page,
   expected: readonly Expected[],

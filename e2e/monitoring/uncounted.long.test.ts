@@ -1,8 +1,8 @@
 // A queue whose consumer has no leader, beside one that is healthy.
 import { connect } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { bootGateway } from "../harness/gateways/booted.ts";
 import { start } from "../harness/gateways/command.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { opsPort, scrape } from "../harness/gateways/ops.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
@@ -15,7 +15,7 @@ it("lists and counts the other queues while one cannot be counted", async () => 
   const cluster = await NatsCluster.start();
   const env = { NATS_URL: cluster.urls };
   const args = ["--stream-replicas", "3", "--ops-port", "0", "--management-port", "0"];
-  const gateway = await bootGateway({ env, args });
+  const gateway = await startGateway({ env, args });
   const connection = await connect(gateway.url);
   const channel = await connection.createConfirmChannel();
   for (const queue of ["healthy", "lost"]) {

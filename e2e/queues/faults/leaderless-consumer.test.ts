@@ -1,8 +1,8 @@
 // The message count of a queue whose consumer has no leader is unknown: no interface reports it as 0.
 import { afterAll, expect, it } from "vitest";
 import { openChannel } from "../../harness/faults/stage.ts";
-import { bootGateway } from "../../harness/gateways/booted.ts";
 import { start } from "../../harness/gateways/command.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { ask, opsPort } from "../../harness/gateways/ops.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
@@ -20,7 +20,7 @@ it("the management API lists it as null, the command line as unknown, and the me
   cluster = await NatsCluster.start();
   const tap = await NatsTap.start(cluster.server("n1").port);
   const env = { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "5" };
-  const gateway = await bootGateway({ env, args: ["--management-port", "0", "--ops-port", "0"] });
+  const gateway = await startGateway({ env, args: ["--management-port", "0", "--ops-port", "0"] });
   const channel = await openChannel(gateway.url);
   await channel.assertQueue("plain");
   await channel.assertQueue("sound");
