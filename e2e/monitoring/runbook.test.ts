@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { opsPort } from "../harness/gateways/ops.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
-import { PATIENCE } from "../harness/patience.ts";
+import { PATIENCE, until } from "../harness/patience.ts";
 
 afterAll(releaseAll);
 
@@ -31,11 +31,16 @@ describe("docs/operators/runbook.md", () => {
     await channel.assertQueue("dead");
     await channel.assertQueue("orders", { deadLetterExchange: "", deadLetterRoutingKey: "dead" });
     channel.sendToQueue("orders", Buffer.from("fails"));
-    channel.sendToQueue("orders", Buffer.from("waits"));
     await channel.waitForConfirms();
     const failed = await channel.get("orders");
     if (failed === false) throw new Error("the queue is empty");
     channel.reject(failed, false);
+    // If no message succeeded beside the failed one, `status` would rightly warn.
+    for (let sent = 0; sent < 20; sent++) {
+      channel.sendToQueue("orders", Buffer.from("succeeds"));
+      channel.ack(await until(() => channel.get("orders")));
+    }
+    channel.sendToQueue("orders", Buffer.from("waits"));
     await vi.waitUntil(async () => (await channel.checkQueue("dead")).messageCount === 1, PATIENCE);
     await channel.checkQueue("missing").catch(() => undefined);
     await connection.close();
