@@ -281,7 +281,7 @@ export const CONNECTION: Partial<Record<RefusalName, readonly Case[]>> = {
 /** What no client can provoke here, and where it is tried instead. */
 export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "inlet-part": "e2e/nats-apps/routes/inlet-guard.test.ts",
-  "subscription-limit": "e2e/environments/limited-account.test.ts",
+  "subscription-limit": "e2e/environments/limited-account.long.test.ts",
   "name-clash": "a file system that ignores case: e2e/storage/case-insensitive-disk.long.test.ts",
   "too-much-unacked": "e2e/environments/overload.long.test.ts",
   "native-consumer": "a NATS client beside it: packages/core/test/leader/native-consumers.test.ts",
@@ -301,8 +301,8 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   bug: "a bug; that one is answered so is tried in packages/broker",
   "stood-still":
     "a process that stands still in the middle of a turn: packages/protocols/test/amqp091/write-guard.test.ts",
-  "jetstream-limit": "needs a limited account: e2e/environments/limited-account.test.ts",
-  "queue-nats-limit": "needs a limited account: e2e/environments/limited-account.test.ts",
+  "jetstream-limit": "needs a limited account: e2e/environments/limited-account.long.test.ts",
+  "queue-nats-limit": "needs a limited account: e2e/environments/limited-account.long.test.ts",
   "queue-limit": "the RabbitMQ profile: e2e/policies/surroundings.profile.test.ts",
   "too-many-channels": "the RabbitMQ profile: e2e/policies/surroundings.profile.test.ts",
   "recover-in-place": "the RabbitMQ profile: e2e/policies/surroundings.profile.test.ts",

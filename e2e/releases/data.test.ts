@@ -13,6 +13,7 @@ import { drainMessages, drain as drainTexts } from "../harness/amqplib/drain.ts"
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { BIN } from "../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
+import { isLongRun } from "../harness/long-run.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 import { FOLDER, RELEASES, withArchive } from "../harness/releases.ts";
 import { consumerOf } from "../harness/rhea/jms.ts";
@@ -36,8 +37,18 @@ function openCopy(release: string, env: Record<string, string>, archive?: string
   return PLACES["on the embedded server"](unpack(release, archive), env);
 }
 
+/**
+ * The gate opens every release on the embedded server. In the other places it opens only the two oldest
+ * formats and the two latest.
+ */
+const IN_EACH_PLACE = isLongRun ? RELEASES : ["9eef273", "a595f2e", "d90b3032", "2259e03e"];
+
 function inEachPlace(releases: readonly string[]) {
-  return Object.entries(PLACES).flatMap(([place, open]) => releases.map((release) => [release, place, open] as const));
+  return Object.entries(PLACES).flatMap(([place, open]) =>
+    releases
+      .filter((release) => place === "on the embedded server" || IN_EACH_PLACE.includes(release))
+      .map((release) => [release, place, open] as const),
+  );
 }
 
 it.for(inEachPlace(RELEASES))("opens the queues of release %s %s", async ([release, , open], context) => {

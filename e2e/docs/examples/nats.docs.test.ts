@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { BIN } from "../../harness/gateways/gateway.ts";
+import { isLongRun } from "../../harness/long-run.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { endProcess, own, ownStop, releaseAll } from "../../harness/owned.ts";
 import { numbered, openSite, type Site, take } from "../../nats-apps/routes/site.ts";
@@ -23,7 +24,7 @@ function block(text: string): string {
   return found.code;
 }
 
-describe.each([1, 3])("on %i NATS servers", (servers) => {
+describe.each(isLongRun ? [1, 3] : [1])("on %i NATS servers", (servers) => {
   let site: Site;
   let env: Record<string, string> = {};
   const natsUrl = () => env.NATS_URL?.split(",")[0] ?? site.gateway.natsUrl;
