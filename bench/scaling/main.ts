@@ -4,11 +4,19 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
+import {
+  consume,
+  declareBound,
+  EXCHANGE,
+  openChannel,
+  orderKey,
+  peekIntoQuietQueue,
+  publish,
+} from "../../e2e/harness/amqplib/traffic.ts";
 import { type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { cpuSeconds, familyOf } from "../processes.ts";
 import { requeueOnNats } from "./nats-alone.ts";
-import { consume, declareBound, EXCHANGE, openChannel, orderKey, peekIntoQuietQueue, publish } from "./traffic.ts";
 
 const MAX_GROWTH = 1.5;
 /** Enough to spread the cost of a trim, which grows with the stream and then pauses in proportion. */

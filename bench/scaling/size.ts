@@ -5,13 +5,13 @@ import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
+import { consume, declareBound, EXCHANGE, openChannel, publish } from "../../e2e/harness/amqplib/traffic.ts";
 import { type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../e2e/harness/gateways/http.ts";
 import { NatsCluster } from "../../e2e/harness/nats/cluster.ts";
 import { startNats } from "../../e2e/harness/nats/server.ts";
 import { releaseAll } from "../../e2e/harness/owned.ts";
 import { until } from "../../e2e/harness/patience.ts";
-import { consume, declareBound, EXCHANGE, openChannel, publish } from "./traffic.ts";
 
 const names = (length: number): string[] => Array.from({ length }, (_, index) => `q${index}`);
 const since = (start: number): string => `${((performance.now() - start) / 1_000).toFixed(2)} s`;

@@ -2,7 +2,7 @@
 
 import type { ConfirmChannel, Message } from "amqplib";
 import { beforeAll, expect, it } from "vitest";
-import { openChannel } from "../../bench/scaling/traffic.ts";
+import { openChannel } from "../harness/amqplib/traffic.ts";
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { until } from "../harness/patience.ts";
 import { connectTo, openReceiver } from "../harness/rhea/links.ts";

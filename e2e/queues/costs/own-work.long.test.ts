@@ -1,13 +1,22 @@
-// Cost follows a queue's own work. These tests count NATS requests and stored messages; main.ts measures CPU time.
+// Cost follows a queue's own work. These tests count NATS requests and stored messages, and bench/scaling measures
+// CPU time.
 import { jetstreamManager, type StreamAPI } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import type { ConfirmChannel, Message } from "amqplib";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
-import { startNats } from "../../e2e/harness/nats/server.ts";
-import { releaseAll } from "../../e2e/harness/owned.ts";
-import { until } from "../../e2e/harness/patience.ts";
-import { consume, declareBound, EXCHANGE, openChannel, orderKey, peekIntoQuietQueue, publish } from "./traffic.ts";
+import {
+  consume,
+  declareBound,
+  EXCHANGE,
+  openChannel,
+  orderKey,
+  peekIntoQuietQueue,
+  publish,
+} from "../../harness/amqplib/traffic.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
 
 let gateway: Gateway;
 let channel: ConfirmChannel;
@@ -129,9 +138,7 @@ it("with ids in routing keys, one compaction starts a scan that removes all but 
   await Promise.all([publish(channel, 30_000, orderKey), consume(gateway.url, "work", 30_000, "ack")]);
   const compactions = (): number => gateway.lines.filter(({ msg }) => msg === "compacted the stream").length;
   const before = compactions();
-  await expect
-    .poll(async () => (await stored()) === 300 || compactions() > before + 2, { timeout: 120_000 })
-    .toBe(true);
+  await expect.poll(async () => (await stored()) === 300 || compactions() > before + 2).toBe(true);
   expect(await stored()).toBe(300);
   await consume(gateway.url, "unread", 300, "ack");
 }, 180_000);

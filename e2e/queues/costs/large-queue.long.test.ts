@@ -2,11 +2,11 @@
 import { connect } from "@nats-io/transport-node";
 import type { Message } from "amqplib";
 import { afterEach, expect, it } from "vitest";
-import { startGateway } from "../../e2e/harness/gateways/gateway.ts";
-import { startNats } from "../../e2e/harness/nats/server.ts";
-import { releaseAll } from "../../e2e/harness/owned.ts";
-import { until } from "../../e2e/harness/patience.ts";
-import { consume, declareBound, EXCHANGE, openChannel, publish } from "./traffic.ts";
+import { consume, declareBound, EXCHANGE, openChannel, publish } from "../../harness/amqplib/traffic.ts";
+import { startGateway } from "../../harness/gateways/gateway.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
 
 afterEach(releaseAll);
 

@@ -5,15 +5,15 @@ import { readFileSync } from "node:fs";
 import { connect } from "@nats-io/transport-node";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, expect, it } from "vitest";
-import { type Gateway, startGateway } from "../../e2e/harness/gateways/gateway.ts";
-import { Http, managementUrl } from "../../e2e/harness/gateways/http.ts";
-import { opsPort, scrape } from "../../e2e/harness/gateways/ops.ts";
-import { startNats } from "../../e2e/harness/nats/server.ts";
-import { releaseAll } from "../../e2e/harness/owned.ts";
-import { until } from "../../e2e/harness/patience.ts";
-import { Peer } from "../../e2e/harness/peer.ts";
-import { connectionString, connect as connectSdk, entityFile } from "../../e2e/harness/servicebus/namespace.ts";
-import { consume, declareBound, EXCHANGE, openChannel, publish } from "./traffic.ts";
+import { consume, declareBound, EXCHANGE, openChannel, publish } from "../../harness/amqplib/traffic.ts";
+import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
+import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { opsPort, scrape } from "../../harness/gateways/ops.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { Peer } from "../../harness/peer.ts";
+import { connectionString, connect as connectSdk, entityFile } from "../../harness/servicebus/namespace.ts";
 
 afterAll(releaseAll);
 
