@@ -2,7 +2,7 @@
 import type { ConfirmChannel, Message } from "amqplib";
 import { describe, expect, it } from "vitest";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
-import { fill, openSite, type Site } from "../../queues/progress/site.ts";
+import { fill, openSite, type Site } from "../../harness/sites/distant.ts";
 
 const JOBS = 200;
 const BODY = Buffer.alloc(65_536);

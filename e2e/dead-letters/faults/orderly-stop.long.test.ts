@@ -2,7 +2,7 @@
 import amqp from "amqplib";
 import { expect, it, onTestFinished } from "vitest";
 import { startGateway } from "../../harness/gateways/gateway.ts";
-import { openSite } from "../../queues/progress/site.ts";
+import { openSite } from "../../harness/sites/distant.ts";
 
 const JOBS = 20_000;
 

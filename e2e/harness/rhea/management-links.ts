@@ -1,6 +1,6 @@
 // Requests to /management with rhea.
 import { once } from "node:events";
-import { type Connection, generate_uuid, type Message } from "rhea";
+import rhea, { type Connection, type Message } from "rhea";
 import { expect } from "vitest";
 
 interface Response {
@@ -30,5 +30,5 @@ export async function openManagement(
 }
 
 function requestOf(method: string, path: string, body: unknown = null): Message {
-  return { message_id: generate_uuid(), to: path, subject: method, reply_to: "$me", body };
+  return { message_id: rhea.generate_uuid(), to: path, subject: method, reply_to: "$me", body };
 }

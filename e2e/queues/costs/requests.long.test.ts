@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { NatsTap } from "../../harness/nats/tap.ts";
+import { fill, openSite } from "../../harness/sites/distant.ts";
 import { server } from "../../harness/sites/site.ts";
-import { fill, openSite } from "../progress/site.ts";
 
 const BODY = Buffer.from("m");
 

@@ -2,9 +2,10 @@
 // one of them.
 import type { Channel, ConsumeMessage, Options } from "amqplib";
 import { expect } from "vitest";
-import { declareDelayed, transactor } from "../../harness/delays.ts";
-import { Http, managementUrl } from "../../harness/gateways/http.ts";
-import { fill, type Site } from "./site.ts";
+import { declareDelayed } from "../../../harness/delays.ts";
+import { Http, managementUrl } from "../../../harness/gateways/http.ts";
+import { fill, type Site } from "../../../harness/sites/distant.ts";
+import { Transactor } from "../../../harness/transactor.ts";
 
 export const QUEUES = ["jobs0", "jobs1", "jobs2", "jobs3", "jobs4"] as const;
 export const PREFETCH = 250;
@@ -215,7 +216,7 @@ const transactions: Background = {
   backlog: 100,
   async prepare(site, queue, completed) {
     await (await site.channel()).assertQueue(queue);
-    const client = await transactor(site.gateway.port);
+    const client = await Transactor.connect(site.gateway.port);
     const link = await client.sender(`/queues/${queue}`);
     const commitForEver = async (): Promise<never> => {
       for (;;) {

@@ -1,7 +1,7 @@
 // A queue with very many bindings gets all messages of their exchange, and checks each foreign one against the
 // topology.
 import { expect, it, onTestFinished } from "vitest";
-import { fill, openSite } from "./site.ts";
+import { fill, openSite } from "../../harness/sites/distant.ts";
 
 const BINDINGS = 1_100;
 /** The foreign messages that await their confirms at most. */

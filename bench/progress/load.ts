@@ -1,31 +1,27 @@
-// Measures the gateway beside retry loops and floods: node bench/progress.ts [--bin FILE] [--seconds N]
+// The rate of retry loops, and the gateway's memory beside floods. These figures have no bounds.
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { type ConfirmChannel, connect } from "amqplib";
-import { releaseAll } from "../e2e/harness/owned.ts";
-import { Amqpload } from "./amqpload.ts";
-import { cpuSeconds, residentKib } from "./processes.ts";
-import { startOurs } from "./targets.ts";
+import { Amqpload } from "../amqpload.ts";
+import { cpuSeconds, residentKib } from "../processes.ts";
+import { startOurs } from "../targets.ts";
+import type { Figure, Row } from "./row.ts";
 
 const PAIRS = 5;
 const JOBS = 30_000;
 const FLOODS = 20;
 const WARM_UP_MS = 5_000;
 
-const { values } = parseArgs({ options: { bin: { type: "string" }, seconds: { type: "string", default: "15" } } });
-const seconds = Number(values.seconds);
-
-function start(): ReturnType<typeof startOurs> {
+function start(bin: string | undefined): ReturnType<typeof startOurs> {
   const env = { AMQP_PROFILE: "rabbitmq" };
-  return startOurs(values.bin === undefined ? { env } : { env, program: [process.execPath, values.bin] });
+  return startOurs(bin === undefined ? { env } : { env, program: [process.execPath, bin] });
 }
 
 /**
  * Workers reject every job, and each job returns after a second. Another connection waits for one confirm after
  * another.
  */
-async function measureRetryLoops(): Promise<void> {
-  const { gateway, pids } = await start();
+async function measureRetryLoops(bin: string | undefined, seconds: number): Promise<Figure[]> {
+  const { gateway, pids } = await start(bin);
   const open = async (): Promise<ConfirmChannel> =>
     await (await connect(gateway.url, { noDelay: true })).on("error", () => undefined).createConfirmChannel();
   const [worker, publisher] = [await open(), await open()];
@@ -55,26 +51,31 @@ async function measureRetryLoops(): Promise<void> {
     longest = Math.max(longest, rejections - before);
   }
   const counted = rejections - rejectionsBefore;
-  const micros = Math.round(((cpuSeconds(pids()) - cpuBefore) * 1e6) / counted);
-  console.log(`retry loops: ${Math.round(counted / seconds)} rejections a second, with ${micros} µs of CPU time each`);
-  console.log(`longest confirm beside them: ${longest} of ${counted} rejections`);
+  const micros = ((cpuSeconds(pids()) - cpuBefore) * 1e6) / counted;
   await gateway.crash();
+  return [
+    { name: "rejections a second", value: counted / seconds },
+    { name: "µs of CPU time for each", value: micros },
+    { name: "rejections during the longest confirm", value: longest },
+  ];
 }
 
-async function measureFloods(load: Amqpload): Promise<void> {
-  const target = await start();
-  const flood = (number: number): Promise<unknown> => load.run(`-m flow -N -s 1024 -n 20000 -q flood${number}`, target);
-  await Promise.all(Array.from({ length: FLOODS }, (_, number) => flood(number)));
-  console.log(
-    `peak memory beside ${FLOODS} floods: ${Math.round(residentKib(target.gateway.pid, "peak") / 1_024)} MiB`,
-  );
+async function measureFloods(bin: string | undefined): Promise<Figure[]> {
+  const load = Amqpload.build();
+  try {
+    const target = await start(bin);
+    const flood = (number: number) => load.run(`-m flow -N -s 1024 -n 20000 -q flood${number}`, target);
+    await Promise.all(Array.from({ length: FLOODS }, (_, number) => flood(number)));
+    return [{ name: "peak memory in MiB", value: residentKib(target.gateway.pid, "peak") / 1_024 }];
+  } finally {
+    load.remove();
+  }
 }
 
-const load = Amqpload.build();
-try {
-  await measureRetryLoops();
-  await measureFloods(load);
-} finally {
-  await releaseAll();
-  load.remove();
+/** `bin` is another build of the gateway, and `seconds` is how long the retry loops are measured. */
+export function loadRows(bin: string | undefined, seconds: number): Row[] {
+  return [
+    { name: "load of retry loops", measure: () => measureRetryLoops(bin, seconds) },
+    { name: `load of ${FLOODS} floods`, measure: () => measureFloods(bin) },
+  ];
 }

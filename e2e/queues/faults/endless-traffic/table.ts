@@ -1,22 +1,14 @@
-// The law of progress: beside traffic that never ends, an operation waits only for work that was accepted before it,
-// and for a fixed number of further rounds. The table measures a wait by the messages that the background completes
-// meanwhile, not by the clock.
-import { expect, it } from "vitest";
-import { SEED } from "../../harness/long-run.ts";
-import { randomOf } from "../../harness/random.ts";
+// The table of operations beside traffic that never ends. The test beside it checks that each operation ends, and
+// bench/progress measures how long it waits.
+import { SEED } from "../../../harness/long-run.ts";
+import { randomOf } from "../../../harness/random.ts";
+import type { Settings, Site } from "../../../harness/sites/distant.ts";
 import { BACKGROUNDS, type Background, PREFETCH, QUEUES } from "./backgrounds.ts";
 import { OPERATIONS, type Operation, QUIET, type Run } from "./operations.ts";
-import { openSite, type Settings, type Site } from "./site.ts";
 
-/** The publishes that a gateway has in flight at most. */
-const WINDOW_MESSAGES = 4_000;
-/** How often a background may turn its backlog over while an operation waits for that backlog. */
-const BACKLOG_TURNS = 3;
-/** A flood publishes about three messages for each one that is removed, and a new owner begins a request again. */
-const FLOOD_TURNS = 20;
 const REPEATS = 9;
 
-interface Row {
+export interface Row {
   readonly background: keyof typeof BACKGROUNDS;
   readonly settings: Settings;
   readonly operations: readonly string[];
@@ -82,8 +74,16 @@ function drawRows(name: Row["background"]): Row[] {
   }));
 }
 
+const drawn = (Object.keys(BACKGROUNDS) as Row["background"][]).flatMap(drawRows);
+
+/** The rows that once stalled and the drawn ones, each with its title. */
+export const ROWS: readonly (readonly [string, Row])[] = [...REPORTED, ...drawn].map((row) => [
+  `beside ${row.background}, with ${JSON.stringify(row.settings)}: ${row.operations.join(", ")}`,
+  row,
+]);
+
 /** Counts the messages that a background completes. */
-class Meter {
+export class Meter {
   #completed = 0;
   readonly #marks: Set<{ readonly at: number; reached(): void }> = new Set();
 
@@ -100,17 +100,10 @@ class Meter {
   after(messages: number): Promise<void> {
     return new Promise((reached) => this.#marks.add({ at: this.#completed + messages, reached }));
   }
-
-  /** Runs an operation, and fails as soon as the background has completed `limit` messages during it. */
-  async measure(name: string, run: Run, limit: number): Promise<{ readonly work: number; readonly answer: unknown }> {
-    const before = this.#completed;
-    const overdue = this.after(limit).then(() => expect.fail(`${name}: no answer after ${limit} messages`));
-    const answer = await Promise.race([run(), overdue]);
-    return { work: this.#completed - before, answer };
-  }
 }
 
-async function start(site: Site, background: Background): Promise<Meter> {
+/** Resolves when the background is in full flow. It ends with the site. */
+export async function startBackground(site: Site, background: Background): Promise<Meter> {
   const meter = new Meter();
   await (await site.channel()).assertQueue(QUIET);
   const starts = [];
@@ -121,43 +114,10 @@ async function start(site: Site, background: Background): Promise<Meter> {
   return meter;
 }
 
-function limitOf({ rounds, awaitsBacklog }: Operation, background: Background, accepted: number): number {
-  const { backlog, outstanding = 0, fallsBehind } = background;
-  const perRound = WINDOW_MESSAGES + QUEUES.length * outstanding;
-  const forBacklog = fallsBehind ? FLOOD_TURNS * accepted : BACKLOG_TURNS * QUEUES.length * backlog;
-  return rounds * perRound + (awaitsBacklog ? forBacklog : 0);
+/** Returns a function that prepares an operation. Each one that empties its queue gets a queue of its own. */
+export function preparerOn(site: Site): (operation: Operation) => Promise<Run> {
+  const [kept, ...removable] = QUEUES;
+  return (operation) => operation.prepare(site, (operation.removes && removable.pop()) || kept);
 }
 
-const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1] ?? 0;
-
-const drawn = (Object.keys(BACKGROUNDS) as Row["background"][]).flatMap(drawRows);
-const rows = [...REPORTED, ...drawn].map((row) => ({
-  ...row,
-  title: `beside ${row.background}, with ${JSON.stringify(row.settings)}: ${row.operations.join(", ")}`,
-}));
-
-it.for(rows.map((row) => [row.title, row] as const))("%s", { timeout: 600_000 }, async ([, row]) => {
-  const background: Background = BACKGROUNDS[row.background];
-  const site = await openSite(row.settings);
-  const meter = await start(site, background);
-  const [kept, ...removable] = QUEUES;
-  const measureOf = async (name: string) => {
-    const operation = OPERATIONS[name] as Operation;
-    const run = await operation.prepare(site, (operation.removes && removable.pop()) || kept);
-    return () => meter.measure(name, run, limitOf(operation, background, meter.total));
-  };
-  for (const name of row.operations) {
-    const { removes, repeats, noSlowerThan } = OPERATIONS[name] as Operation;
-    const measure = await measureOf(name);
-    const measureOther = noSlowerThan === undefined ? undefined : await measureOf(noSlowerThan);
-    const excess: number[] = [];
-    for (let run = 0; run < (repeats ? REPEATS : 1); run++) {
-      // The compared operation runs at the same time, so both meet the same bursts of the background.
-      const [other, { answer, work }] = await Promise.all([measureOther?.(), measure()]);
-      if (removes && background.hasStandingBacklog) expect(answer, name).toBeGreaterThan(background.backlog / 2);
-      excess.push(work - (other?.work ?? work));
-    }
-    // A worker settles its prefetch at once, so two equal waits can differ by that much.
-    expect(median(excess), `${name}, beyond ${noSlowerThan}`).toBeLessThanOrEqual(PREFETCH);
-  }
-});
+export const runsOf = ({ repeats }: Operation): number => (repeats ? REPEATS : 1);

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { AMQPClient } from "@cloudamqp/amqp-client";
 import type { ConfirmChannel } from "amqplib";
 import { expect } from "vitest";
-import { transactor } from "../../harness/delays.ts";
-import { runCommand } from "../../harness/gateways/command.ts";
-import { temporaryFolder } from "../../harness/owned.ts";
-import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
-import { openManagement } from "../../harness/rhea/management-links.ts";
-import { fill, type Site } from "./site.ts";
+import { runCommand } from "../../../harness/gateways/command.ts";
+import { temporaryFolder } from "../../../harness/owned.ts";
+import { connectTo, openReceiver, openSender, send } from "../../../harness/rhea/links.ts";
+import { openManagement } from "../../../harness/rhea/management-links.ts";
+import { fill, type Site } from "../../../harness/sites/distant.ts";
+import { Transactor } from "../../../harness/transactor.ts";
 
 /** A queue that no background uses. */
 export const QUIET = "quiet";
@@ -100,7 +100,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   "commit over AMQP 1.0": {
     ...COMMIT,
     async prepare(site) {
-      const client = await transactor(site.gateway.port);
+      const client = await Transactor.connect(site.gateway.port);
       const link = await client.sender(`/queues/${QUIET}`);
       return async () => {
         const id = await client.declare();

@@ -1,9 +1,9 @@
-// The gateways on which a background and the operations beside it run.
+// One or two gateways at a chosen distance from their NATS server, for tests and for benchmarks.
 import amqp, { type ChannelModel, type ConfirmChannel } from "amqplib";
 import { onTestFinished } from "vitest";
-import { startSlowLink } from "../../harness/faults/slow-link.ts";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
-import { LARGE_PAYLOADS, startNats } from "../../harness/nats/server.ts";
+import { startSlowLink } from "../faults/slow-link.ts";
+import { type Gateway, startGateway } from "../gateways/gateway.ts";
+import { LARGE_PAYLOADS, startNats } from "../nats/server.ts";
 
 export interface Settings {
   readonly profile: "hip" | "rabbitmq";
@@ -24,17 +24,20 @@ export interface Site {
   channel(through?: Gateway): Promise<ConfirmChannel>;
 }
 
-/** Everything ends with the test. */
-export async function openSite({ profile, distanceMs, gateways, env }: Settings): Promise<Site> {
+/** Everything ends with the test. A benchmark passes `atEnd`, and runs the steps that it gets in reverse order. */
+export async function openSite(
+  { profile, distanceMs, gateways, env }: Settings,
+  atEnd: (step: () => Promise<void>) => void = onTestFinished,
+): Promise<Site> {
   const start = async (natsUrl: string | undefined): Promise<Gateway> => {
     const shared = { AMQP_PROFILE: profile, AMQP_MANAGEMENT_PORT: "0", NATS_URL: natsUrl, LOG_LEVEL: "info" };
     const started = await startGateway({ env: { ...shared, ...env } });
-    onTestFinished(() => started.crash().then(started.stop));
+    atEnd(() => started.crash().then(started.stop));
     return started;
   };
   // A near server is the first gateway's embedded one, which syncs persistent messages to disk.
   const nats = distanceMs === 0 ? undefined : await startNats(LARGE_PAYLOADS);
-  onTestFinished(() => nats?.stop());
+  atEnd(async () => await nats?.stop());
   const link = nats && (await startSlowLink(nats.port, 2 * distanceMs));
   const first = await start(link?.url);
   const gateway = gateways === 1 ? first : await start(first.natsUrl);
