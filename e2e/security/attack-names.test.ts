@@ -17,12 +17,14 @@ import {
   token,
 } from "../../packages/protocols/test/auth/issuer.ts";
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
+import { isLongRun, SEED } from "../harness/long-run.ts";
 import { type NatsServer, startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
+import { PATIENCE } from "../harness/patience.ts";
 import { AmqpSocket, methodOf } from "../harness/socket.ts";
 
-const SECONDS = Number(process.env.AMQP_ATTACK_SECONDS ?? 8);
-const SEED = Number(process.env.AMQP_FUZZ_SEED ?? 1326);
+/** Each round has 16 attacks. */
+const ROUNDS = isLongRun ? 1_200 : 40;
 /** In every body that the attacker sends. */
 const MARK = "attacker-was-here";
 
@@ -240,7 +242,7 @@ describe("another tenant's queue", () => {
   });
 
   it(
-    `is out of reach by ${SECONDS} s of random words (AMQP_FUZZ_SEED, AMQP_ATTACK_SECONDS)`,
+    "is out of reach by random words",
     async () => {
       const piece = fc.constantFrom(
         ...CRAFTED,
@@ -264,9 +266,8 @@ describe("another tenant's queue", () => {
           return text;
         });
       await withstands(async () => {
-        const end = Date.now() + SECONDS * 1_000;
-        for (let round = 0; Date.now() < end || answered <= MIN_ANSWERS; round++) {
-          const words = await fc.sample(word, { seed: SEED + round, numRuns: 8 });
+        for (let round = 0; round < ROUNDS; round++) {
+          const words = await fc.sample(word, { seed: SEED * ROUNDS + round, numRuns: 8 });
           await Promise.all(
             words.flatMap((text, index) => [
               attack((socket) => {
@@ -279,7 +280,7 @@ describe("another tenant's queue", () => {
         }
       });
     },
-    SECONDS * 1_000 + 120_000,
+    3 * PATIENCE + ROUNDS * 1_000,
   );
 
   it("gives its owner what was in it", async () => {

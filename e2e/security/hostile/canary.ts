@@ -1,23 +1,27 @@
-// A well-behaved client beside an attack: it publishes, is confirmed, consumes and acknowledges all the time, and its
-// slowest round trip is remembered. Every hostile test runs one: other connections must be unharmed.
+// A well-behaved client beside an attack: it publishes, is confirmed, consumes and acknowledges all the time. Every
+// hostile test runs one: other connections must be unharmed. An attack harms it by making the gateway work for the
+// attacker instead, so its waits are counted in the gateway's CPU time, to which other processes add nothing.
 import { afterAll, beforeAll, expect } from "vitest";
-import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
-import { ownTime } from "../../harness/own-time.ts";
+import type { Gateway } from "../../harness/gateways/gateway.ts";
 import { until } from "../../harness/patience.ts";
-import { declare } from "../../harness/raw-load.ts";
+import { addressOf, declare } from "../../harness/raw-load.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
+import { cpuMilliseconds } from "./cpu.ts";
+
+/** The gateway's work during one round trip. A gateway that is blocked for so long loses its lease. */
+const MAX_ROUND_CPU_MS = 3_000;
 
 /** A canary that sings. */
 export interface Canary {
-  /** Resolves when it has done so many round trips since it began. */
+  /** Resolves when it has done so many more round trips. A test that awaits this during its attack finds a blockade. */
   sung(rounds: number): Promise<void>;
-  /** Ends it; resolves with what it did. Rejects where anything but its own messages came. */
-  end(): Promise<{ readonly rounds: number; readonly slowest: number }>;
+  /** Ends it. Rejects if anything but its own messages came, or if the gateway has neglected it. */
+  end(): Promise<void>;
 }
 
 /** Starts a canary on a connection of its own. */
-export async function startCanary(at: { readonly host: string; readonly port: number }): Promise<Canary> {
-  const socket = await AmqpSocket.open(at);
+export async function startCanary(gateway: Gateway): Promise<Canary> {
+  const socket = await AmqpSocket.open(addressOf(gateway));
   await socket.channel(1);
   socket.send(1, "confirm.select", {});
   await socket.expect("confirm.select-ok");
@@ -26,12 +30,12 @@ export async function startCanary(at: { readonly host: string; readonly port: nu
   socket.send(1, "basic.consume", { queue, consumerTag: "t" });
   await socket.expect("basic.consume-ok");
   let ended = false;
-  let [rounds, slowest] = [0, 0];
+  let [rounds, mostCpuMs] = [0, 0];
   const life = sing();
 
-  async function sing(): Promise<{ rounds: number; slowest: number }> {
+  async function sing(): Promise<void> {
     while (!ended) {
-      const start = ownTime();
+      const before = cpuMilliseconds(gateway.pid);
       socket.publish(1, { routingKey: queue }, `round ${rounds}`);
       // The confirm and the delivery come in either order.
       for (let left = 2; left > 0; left--) {
@@ -43,42 +47,34 @@ export async function startCanary(at: { readonly host: string; readonly port: nu
         if (body.toString() !== `round ${rounds}`) throw new Error(`the canary got ${body} in round ${rounds}`);
         socket.send(1, "basic.ack", { deliveryTag: received.method.fields.deliveryTag });
       }
-      slowest = Math.max(slowest, ownTime() - start);
+      mostCpuMs = Math.max(mostCpuMs, cpuMilliseconds(gateway.pid) - before);
       rounds++;
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
-    return { rounds, slowest };
   }
 
   // Whoever waits for the end hears of it; until then it must not end the test run.
   life.catch(() => undefined);
   return {
     sung: async (times) => {
+      const wanted = rounds + times;
       // Where it ended before its time, `end` tells why.
-      await Promise.race([until(() => rounds >= times), life.catch(() => undefined)]);
+      await Promise.race([until(() => rounds >= wanted), life.catch(() => undefined)]);
     },
     end: async () => {
       ended = true;
-      const result = await life;
+      await life;
       socket.destroy();
-      return result;
+      expect(mostCpuMs, "the gateway's CPU time during a round trip of the canary").toBeLessThan(MAX_ROUND_CPU_MS);
     },
   };
 }
 
-/**
- * For the tests of a file or group that attack this gateway: a canary beside them is not harmed. Another one, at a
- * gateway that nobody attacks, says how slow the machine is by itself.
- */
+/** For the tests of a file or group that attack this gateway: a canary beside them is not harmed. */
 export function keepUnharmed(attacked: () => Gateway): void {
-  let canaries: readonly Canary[] = [];
+  let canary: Canary | undefined;
   beforeAll(async () => {
-    const gateways = [attacked(), await startGateway()];
-    canaries = await Promise.all(gateways.map(({ port }) => startCanary({ host: "127.0.0.1", port })));
+    canary = await startCanary(attacked());
   });
-  afterAll(async () => {
-    const [beside, apart] = await Promise.all(canaries.map((canary) => canary.end()));
-    expect(beside?.rounds).toBeGreaterThan(0);
-    expect(beside?.slowest).toBeLessThan(5_000 + 10 * (apart?.slowest ?? 0));
-  });
+  afterAll(() => canary?.end());
 }

@@ -1,6 +1,5 @@
 // Valid conversations with a few octets changed, dropped, doubled or cut, in pieces of any size: the gateway answers
-// with a proper close or waits, hangs up in the end, and never breaks. Seeded: AMQP_FUZZ_SEED repeats one,
-// AMQP_FUZZ_SECONDS makes it longer than CI's 15.
+// with a proper close or waits, hangs up in the end, and never breaks.
 import { connect } from "node:net";
 import {
   type ByteSink,
@@ -14,13 +13,14 @@ import {
 import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { retainedBytes, startProbed } from "../../harness/gateways/probed.ts";
+import { isLongRun, SEED } from "../../harness/long-run.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
 import { methodOf } from "../../harness/socket.ts";
 import { startCanary } from "./canary.ts";
 
-const SECONDS = Number(process.env.AMQP_FUZZ_SECONDS ?? 8);
-const SEED = Number(process.env.AMQP_FUZZ_SEED ?? 1326);
+/** Each round has 20 conversations. */
+const ROUNDS = isLongRun ? 1_000 : 60;
 /** The first rounds compile code and fill caches of fixed size. */
 const WARM_UP_ROUNDS = 25;
 const NOISE_BYTES = 3 * 1024 * 1024;
@@ -166,19 +166,18 @@ async function run(port: number, octets: Buffer, piece: number, reset: boolean, 
 }
 
 it(
-  `survives ${SECONDS} s of damaged conversations`,
+  "survives damaged conversations",
   async () => {
     const gateway = await startProbed();
-    const canary = await startCanary({ host: "127.0.0.1", port: gateway.port });
+    const canary = await startCanary(gateway);
     const valid = conversation();
     // Undamaged it is answered to its end: what is damaged below is worth damaging.
     const answer = await run(gateway.port, valid, 1_000_000, false, PATIENCE);
     expect(answer.subarray(-12).equals(methodOf(0, "connection.close-ok", {}))).toBe(true);
-    const end = Date.now() + SECONDS * 1_000;
-    let [round, before] = [0, 0];
-    for (; round < 2 * WARM_UP_ROUNDS || Date.now() < end; round++) {
+    let before = 0;
+    for (let round = 0; round < ROUNDS; round++) {
       if (round === WARM_UP_ROUNDS) before = await retainedBytes(gateway);
-      const drawn = await fc.sample(attack, { seed: SEED + round, numRuns: 20 });
+      const drawn = await fc.sample(attack, { seed: SEED * ROUNDS + round, numRuns: 20 });
       await Promise.all(
         drawn.map(({ mutations, piece, reset }) =>
           run(
@@ -189,18 +188,16 @@ it(
           ),
         ),
       );
+      await canary.sung(1);
     }
-    await canary.sung(51);
-    const { rounds, slowest } = await canary.end();
-    expect(rounds).toBeGreaterThan(50);
-    expect(slowest).toBeLessThan(5_000);
+    await canary.end();
     // The last connections may still be closing.
     const growth = async (): Promise<number> => (await retainedBytes(gateway)) - before;
-    await expect.poll(growth, { interval: 500 }).toBeLessThan(NOISE_BYTES + round * TOPOLOGY_BYTES_PER_ROUND);
+    await expect.poll(growth, { interval: 500 }).toBeLessThan(NOISE_BYTES + ROUNDS * TOPOLOGY_BYTES_PER_ROUND);
     // A bug is answered with 541 and logged: there must be none.
     const bugs = gateway.lines.filter(({ level }) => level === "error" || level === "fatal");
     expect(bugs).toEqual([]);
     await gateway.stop();
   },
-  SECONDS * 1_000 + 3 * PATIENCE,
+  3 * PATIENCE + ROUNDS * 1_000,
 );
