@@ -39,6 +39,8 @@ export interface Rig {
 export interface Between {
   /** `amqp` unless said: a tenant's own. */
   readonly root?: string;
+  /** How long the gateway waits for NATS or for a leader, in milliseconds. */
+  readonly natsTimeout?: number;
   js?(js: JetStream): JetStream;
   trims?(stream: TrimmedStream): TrimmedStream;
   readonly keep?: Keep;
@@ -51,8 +53,8 @@ export async function openRig(url: string, between: Between = {}): Promise<Rig> 
   for (let n = 0; n < 2; n++)
     connections.push(await connect({ servers: url, reconnectTimeWait: 50, maxReconnectAttempts: -1 }));
   const [publishing, delivering] = connections as [NatsConnection, NatsConnection];
-  const health = new Health(silent, 30_000);
-  const { root = "amqp" } = between;
+  const { root = "amqp", natsTimeout = 30_000 } = between;
+  const health = new Health(silent, natsTimeout);
   const js = await openJetStream({
     publishing,
     delivering,
@@ -60,6 +62,7 @@ export async function openRig(url: string, between: Between = {}): Promise<Rig> 
     root: "amqp",
     listener: health,
     log: silent,
+    natsTimeout,
   });
   const bucket = await openBucket(publishing, { name: "amqp" });
   const rpc = new NatsRpc(publishing, "amqp");

@@ -3,12 +3,7 @@
 import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { LEADER_KEY } from "@amqp/topology";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import {
-  type ConsumerState,
-  ELECTION_TIMEOUT_MS,
-  type JetStream,
-  JetStreamUnavailable,
-} from "../../src/ports/jetstream.ts";
+import { type ConsumerState, type JetStream, JetStreamUnavailable } from "../../src/ports/jetstream.ts";
 import { before } from "../before.ts";
 import { openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 
@@ -103,6 +98,8 @@ test("a gateway whose lease lapses while it waits for a leader waits no longer, 
   /** Which leases JetStream does not renew. */
   let isCut = (_: unknown): boolean => false;
   const rig = await openRig(server.url, {
+    // A wait for a leader that went on would outlast the test.
+    natsTimeout: 3_600_000,
     bucket: (bucket) =>
       before(bucket, "refresh", async ([key]) => {
         if (isCut(key)) throw new Error("no answer");
@@ -111,7 +108,6 @@ test("a gateway whose lease lapses while it waits for a leader waits no longer, 
   isCut = () => true;
   await expect.poll(() => rig.broker.holdsLease).toBe(false);
   isCut = (key) => key === LEADER_KEY;
-  const since = performance.now();
   await new Promise((resolve) => setTimeout(resolve, 1_500));
   isCut = () => true;
   await new Promise((resolve) => setTimeout(resolve, 4_000));
@@ -119,7 +115,6 @@ test("a gateway whose lease lapses while it waits for a leader waits no longer, 
   await expect
     .poll(() => rig.broker.declareQueue(rig.broker.openClient(), queueSpec("q")))
     .toMatchObject({ name: "q" });
-  expect(performance.now() - since).toBeLessThan(ELECTION_TIMEOUT_MS);
   await rig.close();
 });
 

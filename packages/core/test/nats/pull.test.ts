@@ -1,5 +1,5 @@
 import { LARGE_PAYLOADS, type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
-import { ownTime } from "@amqp/harness/own-time.ts";
+import { PATIENCE } from "@amqp/harness/patience.ts";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bytes, fill, NONE, type Opened, Outcomes, open, Pulled, sleep, text, until } from "./harness.ts";
 
@@ -46,7 +46,8 @@ describe("pulls", () => {
     expect(message.attempts).toBe(1);
     expect(message.deliverySequence).toBe(1);
     expect(message.sequence).toBe(await js.lastSequence());
-    expect(Math.abs(message.time - before)).toBeLessThan(2_000);
+    expect(message.time).toBeGreaterThanOrEqual(before);
+    expect(message.time).toBeLessThanOrEqual(Date.now());
     js.settle(message.ackSubject, "ack");
     await js.settled(name);
     expect(await js.consumerState(name)).toMatchObject({ ackPending: 0, pending: 0 });
@@ -248,14 +249,19 @@ describe("pulls", () => {
       line.request(10, true);
       return { line, sink };
     });
-    await sleep(100);
+    // If the budget served only some of the pulls at a time, they would never all wait at the server.
+    const waitingOn = async (consumer: string): Promise<number> => {
+      const info = await opened.publishing.request(`$JS.API.CONSUMER.INFO.AMQP.${consumer}`, "", { timeout: PATIENCE });
+      return info.json<{ num_waiting: number }>().num_waiting;
+    };
+    const waiting = async (): Promise<number> =>
+      (await Promise.all(others.map((other) => waitingOn(other.name)))).reduce((sum, each) => sum + each);
+    await expect.poll(waiting).toBe(lines.length);
     const sink = new Pulled();
     const line = js.openPull(name, sink);
     await fill(js, subject, 500, 1_000);
-    const start = ownTime();
     line.request(500, true);
     await until(() => sink.messages.length === 500);
-    expect(ownTime() - start).toBeLessThan(5_000);
     for (const message of sink.messages) js.settle(message.ackSubject, "ack");
     await Promise.all([...lines.map((each) => each.line.drain()), line.drain()]);
     expect(lines.flatMap((each) => each.sink.ends).filter((end) => end.why !== "expired")).toEqual([]);

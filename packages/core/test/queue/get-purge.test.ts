@@ -1,6 +1,5 @@
 /** The verbs of a queue on a real NATS server: get and purge. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ownTime } from "@amqp/harness/own-time.ts";
 import { describe, expect, it } from "vitest";
 import type { JetStream } from "../../src/ports/jetstream.ts";
 import type { UnackedDelivery } from "../../src/queue/client/unacked.ts";
@@ -74,9 +73,15 @@ describe("get", () => {
     const client = new Client(10);
     stage.subscribe(client);
     await stage.cursor.pulling();
-    const began = ownTime();
-    for (let round = 0; round < 5; round++) expect(await stage.cursor.get()).toBeUndefined();
-    expect(ownTime() - began).toBeLessThan(1_000);
+    stage.cursor.stopTimers();
+    // A get that waited for the consumer's pull to expire would cause a new pull each time.
+    const rounds = 50;
+    const nats = await stage.site.connect();
+    const pulls = nats.subscribe(`$JS.API.CONSUMER.MSG.NEXT.AMQP.${stage.name}`, { callback: () => undefined });
+    await nats.flush();
+    for (let round = 0; round < rounds; round++) expect(await stage.cursor.get()).toBeUndefined();
+    await nats.drain();
+    expect(pulls.getReceived()).toBeLessThan(rounds / 2);
     await stage.publish(1);
     await until(() => client.got.length === 1);
   });

@@ -1,6 +1,5 @@
 /** What a queue gets back from its clients: handed back, at its end, or with the lease they had it under. */
-import { setTimeout as sleep } from "node:timers/promises";
-import { ownTime } from "@amqp/harness/own-time.ts";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import type { Delivery } from "../../src/ports/message.ts";
 import { acknowledged, Client, numberOf, numbers, requeue } from "./client.ts";
@@ -167,14 +166,13 @@ describe("handing back", () => {
     stage.subscribe(client);
     await stage.publish(1);
     await until(() => client.got.length === 1);
-    const began = ownTime();
     const [held] = client.got as [Delivery];
     client.unsettled.delete(held);
     held.settle("requeue");
     held.settle("complete");
     client.credits[0]?.grant(1);
-    await until(() => client.got.length === 2);
-    expect(ownTime() - began).toBeLessThan(1_000);
+    // The queue needs neither a timer nor an answer of NATS, so a few turns of the event loop are enough.
+    for (let turn = 0; turn < 3; turn++) await nextTurn();
     expect(client.got[1]).toMatchObject({ sequence: held.sequence, redelivered: true });
     client.got[1]?.settle("discard");
     await stage.expectEmpty();

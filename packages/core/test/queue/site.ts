@@ -208,6 +208,7 @@ export class Cursor {
   readonly queues: LocalQueues;
   readonly #site: Site;
   readonly #record: Queue;
+  #hasTimers = true;
 
   constructor(site: Site, name: string, jetstream: JetStream, flaggedUpTo: number) {
     const id = `gateway-${++site.lastId}`;
@@ -249,7 +250,11 @@ export class Cursor {
       jetstream,
       topology: site.topology,
       peers,
-      clock: { ...SYSTEM_CLOCK, now: () => site.stoppedAt ?? Date.now() },
+      clock: {
+        ...SYSTEM_CLOCK,
+        now: () => site.stoppedAt ?? Date.now(),
+        after: (delayMs, task) => SYSTEM_CLOCK.after(delayMs, () => this.#hasTimers && task()),
+      },
       ...streamParts(jetstream, QUIET),
       ...newBudgets(),
       discards: { record: () => undefined, forget: () => undefined },
@@ -268,6 +273,11 @@ export class Cursor {
 
   get unackedCount(): number {
     return this.queue.deliveries.unacked.count;
+  }
+
+  /** No timer of the queue fires from now on, so an operation that waits for one never ends. */
+  stopTimers(): void {
+    this.#hasTimers = false;
   }
 
   subscribe(subscriber: Subscriber, options: SubscribeOptions) {

@@ -1,7 +1,6 @@
 import { quietLog } from "@amqp/harness/fake.ts";
 import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
-import { ownTime } from "@amqp/harness/own-time.ts";
-import { openBucket } from "@amqp/topology";
+import { openBucket, Topology } from "@amqp/topology";
 import type { NatsConnection } from "@nats-io/transport-node";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -166,19 +165,33 @@ describe("brokers side by side on one stream and bucket", () => {
     const namespace = namespaceOf("broken");
     const publishing = connections[0] as NatsConnection;
     const bucket = (await openBucket(publishing, { name: "amqp" })).within(namespace.keyPrefix);
+    const leases = async (): Promise<{ gateways: number; isLed: boolean }> => {
+      const topology = await Topology.open(bucket, { root: namespace.root, lost: quiet });
+      const found = { gateways: topology.gateways().size, isLed: topology.leader() !== undefined };
+      await topology.close();
+      return found;
+    };
     const broken = new TenantJetStream(js, namespace);
     broken.queueConsumers = () => Promise.reject(new Error("no list"));
     broken.lastSequence = () => Promise.reject(new Error("no sequence"));
     const health = new Health(log, 30_000);
     const peers = new NatsRpc(publishing, "amqp", "@broken.");
     const replies = new NatsReplies(publishing, "amqp", "@broken.");
-    const options = { root: namespace.root, jetstream: broken, bucket, rpc: peers, replies, health, log, lost: quiet };
-    await expect(LocalVirtualHost.open({ ...options, ...streamParts(js, log), codec: silentCodec })).rejects.toThrow(
-      /no /,
-    );
-    const began = ownTime();
+    const jetstream = new TenantJetStream(js, namespace);
+    const options = { root: namespace.root, jetstream, bucket, rpc: peers, replies, health, log, lost: quiet };
+    const sawSequence = (): never => {
+      throw new Error("no witness");
+    };
+    // The first boot fails before it has a lease. The second fails at its last step, when it leads.
+    for (const [fault, reason] of [
+      [{ jetstream: broken }, "no sequence"],
+      [{ witness: { isRolledBack: false, follow: quiet, sawSequence } }, "no witness"],
+    ] as const) {
+      const opening = LocalVirtualHost.open({ ...options, ...streamParts(js, log), codec: silentCodec, ...fault });
+      await expect(opening).rejects.toThrow(reason);
+      expect(await leases()).toEqual({ gateways: 0, isLed: false });
+    }
     const next = await open("broken");
-    expect(ownTime() - began).toBeLessThan(1500); // else it waited for a lease to expire
     await next.close();
   });
 });
