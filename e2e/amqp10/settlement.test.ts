@@ -3,7 +3,6 @@ import type { Channel, ConsumeMessage } from "amqplib";
 import type { EventContext } from "rhea";
 import { describe, expect, it } from "vitest";
 import { openConfirmChannel, queueName, until } from "../harness/amqplib/session.ts";
-import { ownTime } from "../harness/own-time.ts";
 import { connect10, openReceiver, openSender, send } from "../harness/rhea/session.ts";
 
 /** A queue with so many messages: "0", "1", … */
@@ -142,16 +141,20 @@ describe("credit", () => {
     const { queue, channel } = await filled(0);
     await channel.consume(queue, () => undefined);
     const { receiver } = await openReceiver(await connect10(), { source: queue, ...ALL, credit_window: 0 });
-    const times: number[] = [];
+    // A count asks NATS as much as a drain does. A drain that waits for a timer or a pull is overtaken by many counts.
+    const overtaking: number[] = [];
     for (let round = 0; round < 9; round++) {
-      const drained = new Promise((resolve) => receiver.once("receiver_drained", resolve));
-      const began = ownTime();
+      let isDrained = false;
+      receiver.once("receiver_drained", () => {
+        isDrained = true;
+      });
       receiver.drain_credit();
       receiver.add_credit(10);
-      await drained;
-      times.push(ownTime() - began);
+      let counts = 0;
+      for (; !isDrained; counts++) await channel.checkQueue(queue);
+      overtaking.push(counts);
     }
-    expect(times.sort((a, b) => a - b)[4]).toBeLessThan(50);
+    expect(overtaking.sort((a, b) => a - b)[4]).toBeLessThan(5);
   });
 
   it("that is drained delivers the ready messages, and the rest is returned", async () => {

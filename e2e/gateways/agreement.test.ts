@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { failToStart } from "../harness/gateways/gateway.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { codeOf, Fleet, publish, Taker, timeUntilGranted } from "../harness/sites/fleet.ts";
+import { codeOf, Fleet, publish, Taker } from "../harness/sites/fleet.ts";
 
 let fleet: Fleet;
 beforeAll(async () => {
@@ -220,6 +220,18 @@ describe("what a client held", () => {
 });
 
 describe("exclusiveness", () => {
+  /**
+   * Has a later client of the gateway declare, consume and delete a queue. That is more work than the cleanup after a
+   * client that has just been dropped, so the cleanup ends first unless it waits for a timer.
+   */
+  async function followClient(number: number): Promise<void> {
+    const channel = await fleet.channel(number);
+    const { queue } = await channel.assertQueue("", { exclusive: true });
+    const { tag } = await Taker.on(channel, queue, { exclusive: true });
+    await channel.cancel(tag);
+    await channel.deleteQueue(queue);
+  }
+
   it("holds across gateways, and ends within a second of its owner's socket", async () => {
     const owner = await fleet.connect(1);
     await (await owner.createChannel()).assertQueue("r", { exclusive: true });
@@ -229,8 +241,9 @@ describe("exclusiveness", () => {
       expect(await codeOf((await fleet.channel(number)).deleteQueue("r"))).toBe(405);
     }
     fleet.drop(owner);
-    const declare = async () => (await fleet.channel(2)).assertQueue("r", { exclusive: true });
-    expect(await timeUntilGranted(declare)).toBeLessThan(1000);
+    await followClient(1);
+    expect(await codeOf((await fleet.channel(2)).checkQueue("r"))).toBe(404);
+    await (await fleet.channel(2)).assertQueue("r", { exclusive: true });
   });
 
   it("of a consumer likewise", async () => {
@@ -242,7 +255,8 @@ describe("exclusiveness", () => {
       Taker.on(await fleet.channel(number), "q", { exclusive });
     for (const number of [0, 2]) expect(await codeOf(consume(number, false))).toBe(403);
     fleet.drop(owner);
-    expect(await timeUntilGranted(() => consume(2, false))).toBeLessThan(1000);
+    await followClient(1);
+    expect(await codeOf(consume(2, false))).toBe(200);
     expect(await codeOf(consume(0, true))).toBe(403);
     expect(await codeOf(consume(0, false))).toBe(200);
   });

@@ -5,7 +5,7 @@ import { afterAll, describe, it } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { ownTime } from "../harness/own-time.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { codeOf, Fleet, publish, Taker, timeUntilGranted } from "../harness/sites/fleet.ts";
+import { codeOf, Fleet, publish, Taker, untilGranted } from "../harness/sites/fleet.ts";
 
 afterAll(releaseAll);
 
@@ -51,8 +51,8 @@ describe.concurrent.each([
     expect(await publish(live, "x", "k", "new")).toBe(true);
     await expect.poll(() => taker.texts).toEqual(numbers(15, 5));
     expect(taker.messages.every(({ fields }) => fields.redelivered)).toBe(true);
-    await timeUntilGranted(async () => (await fleet.channel(1 - victim)).assertQueue("own", { exclusive: true }));
-    await timeUntilGranted(async () => Taker.on(await fleet.channel(1 - victim), "alone", { exclusive: true }));
+    await untilGranted(async () => (await fleet.channel(1 - victim)).assertQueue("own", { exclusive: true }));
+    await untilGranted(async () => Taker.on(await fleet.channel(1 - victim), "alone", { exclusive: true }));
     await expect.poll(async () => codeOf((await fleet.channel(survivor)).checkQueue("gone"))).toBe(404);
     expect(ownTime() - since).toBeLessThan(RECOVERY);
     for (const message of taker.messages) live.ack(message);

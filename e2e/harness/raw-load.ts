@@ -2,7 +2,6 @@
 import { readFileSync } from "node:fs";
 import type { PropertiesInput } from "@amqp/codec";
 import type { Gateway } from "./gateways/gateway.ts";
-import { ownTime } from "./own-time.ts";
 import { PATIENCE } from "./patience.ts";
 import { AmqpSocket } from "./socket.ts";
 
@@ -50,8 +49,6 @@ export interface Got {
   readonly text: string;
   readonly tag: bigint;
   readonly redelivered: boolean;
-  /** When it came, by {@link ownTime}. */
-  readonly at: number;
 }
 
 /** One message, or undefined where none is ready. */
@@ -62,7 +59,7 @@ export async function getOne(socket: AmqpSocket, queue: string, noAck = true): P
   if (answer.method.name !== "basic.get-ok") return undefined;
   const { body } = await socket.expectContent();
   const { deliveryTag, redelivered } = answer.method.fields;
-  return { text: body.toString(), tag: deliveryTag, redelivered, at: ownTime() };
+  return { text: body.toString(), tag: deliveryTag, redelivered };
 }
 
 /** What a consumer is given: `count` messages, and what comes in a second after them; acknowledged as it comes. */
@@ -84,7 +81,7 @@ export async function consumeAll(gateway: { readonly port: number }, queue: stri
     if (delivery === undefined) break;
     const { body } = await socket.expectContent();
     const { deliveryTag: tag, redelivered } = delivery;
-    got.push({ text: body.toString(), tag, redelivered, at: ownTime() });
+    got.push({ text: body.toString(), tag, redelivered });
     socket.send(1, "basic.ack", { deliveryTag: delivery.deliveryTag });
   }
   socket.send(1, "channel.close", {});

@@ -133,13 +133,11 @@ describe("queues", () => {
     expect(await http.get("queues/acme?columns=name")).toEqual([{ name: "keda-3" }]);
     expect(await http.ask("GET", "queues?page=9")).toMatchObject({ status: 400, body: { error: "page_out_of_range" } });
     expect(await http.ask("GET", "queues?page=one")).toMatchObject({ status: 400 });
-    // An expression that would take for ever.
+    // Matching this expression against this name would take hours, so any answer shows that it was cut short.
     const evil = encodeURIComponent("^(([a-z0-9-])+.)+[A-Z]([a-z])+$");
     await http.ask("PUT", `queues/%2F/${"a".repeat(60)}`, {});
-    const started = performance.now();
     const { status } = await http.ask("GET", `queues?page=1&use_regex=true&name=${evil}`);
     expect([200, 400]).toContain(status);
-    expect(performance.now() - started).toBeLessThan(60_000);
   });
 });
 

@@ -4,11 +4,11 @@ import { lookup, Message, type Typed, typed, type Value } from "@amqp/codec10";
 import type { PeekMessagesOptions, ServiceBusClient, ServiceBusReceivedMessage } from "@azure/service-bus";
 import { Connection, type Message as RheaMessage } from "rhea-promise";
 import { beforeAll, describe, expect, it } from "vitest";
-import { until } from "../harness/patience.ts";
+import { PATIENCE, until } from "../harness/patience.ts";
 import { connect, connectionString, putToken, startNamespace } from "../harness/servicebus/namespace.ts";
 import { Transactor } from "../harness/transactor.ts";
 
-const WAIT = { maxWaitTimeInMs: 20_000 };
+const WAIT = { maxWaitTimeInMs: PATIENCE };
 
 let port = 0;
 let client: ServiceBusClient;

@@ -1,12 +1,12 @@
 // @azure/service-bus, unchanged, on queues: sending, receiving, and settling in all ways.
 import type { ServiceBusClient, ServiceBusReceivedMessage, ServiceBusReceiver } from "@azure/service-bus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { until } from "../harness/patience.ts";
+import { PATIENCE, until } from "../harness/patience.ts";
 import { connect, connectionString, startNamespace } from "../harness/servicebus/namespace.ts";
 
-const WAIT = { maxWaitTimeInMs: 20_000 };
+const WAIT = { maxWaitTimeInMs: PATIENCE };
 const BRIEFLY = { maxWaitTimeInMs: 500 };
-const NAMES = ["plain", "batch", "delete", "abandon", "defer", "dead", "stream", "restart"] as const;
+const NAMES = ["batch", "delete", "abandon", "defer", "dead", "stream", "restart"] as const;
 /** A NATS consumer name has at most 255 characters, and a dot takes three of them. */
 const UNUSUAL_NAMES = [
   ["every kind of character", "Some/Path.With-All_Signs"],
@@ -28,7 +28,9 @@ beforeAll(async () => {
   const expiring = { DefaultMessageTimeToLive: "PT1S", DeadLetteringOnMessageExpiration: true };
   ({ port } = await startNamespace(
     [
-      ...NAMES.map((Name) => ({ Name })),
+      { Name: "plain" },
+      // These locks outlast a receive, so a message that returns only when its lock expires fails the test.
+      ...NAMES.map((Name) => ({ Name, Properties: { LockDuration: "PT5M" } })),
       { Name: "short", Properties: short },
       { Name: "expiring", Properties: expiring },
       ...UNUSUAL_NAMES.map(([, Name]) => ({ Name })),

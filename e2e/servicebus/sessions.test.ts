@@ -3,17 +3,19 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Message, typed, type Value } from "@amqp/codec10";
 import type { ServiceBusClient, ServiceBusReceivedMessage, ServiceBusSessionReceiver } from "@azure/service-bus";
 import { beforeAll, describe, expect, it } from "vitest";
+import { PATIENCE } from "../harness/patience.ts";
 import { connect, connectionString, putToken, startNamespace } from "../harness/servicebus/namespace.ts";
 import { Transactor } from "../harness/transactor.ts";
 
 const NAMES = ["named", "next", "busy", "lost", "state", "held", "deferred", "dead"];
-const WAIT = { maxWaitTimeInMs: 20_000 };
+const WAIT = { maxWaitTimeInMs: PATIENCE };
 
 let port = 0;
 let client: ServiceBusClient;
 
 beforeAll(async () => {
-  const Properties = { RequiresSession: true, LockDuration: "PT30S" };
+  // This lock outlasts a receive, so a message that returns only when its lock expires fails the test.
+  const Properties = { RequiresSession: true, LockDuration: "PT5M" };
   ({ port } = await startNamespace([
     ...NAMES.map((Name) => ({ Name, Properties })),
     { Name: "short", Properties: { ...Properties, LockDuration: "PT4S" } },

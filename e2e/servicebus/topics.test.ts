@@ -8,10 +8,10 @@ import {
 import { beforeAll, describe, expect, it } from "vitest";
 import type { BootedGateway } from "../harness/gateways/booted.ts";
 import { openNats } from "../harness/nats/client.ts";
-import { until } from "../harness/patience.ts";
+import { PATIENCE, until } from "../harness/patience.ts";
 import { connect, connectionString, receiveOne, ruleNames, startNamespace } from "../harness/servicebus/namespace.ts";
 
-const WAIT = { maxWaitTimeInMs: 20_000 };
+const WAIT = { maxWaitTimeInMs: PATIENCE };
 
 let port = 0;
 let natsUrl = "";

@@ -4,7 +4,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, it } from "vitest";
 import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
-import { ownTime } from "../harness/own-time.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
 import {
   consumeAll,
@@ -25,6 +24,15 @@ async function killBoth(gateway: Gateway): Promise<void> {
   process.kill(natsClient, "SIGKILL");
   await gateway.exited;
   await expect.poll(() => isAlive(natsClient)).toBe(false);
+}
+
+/** A gateway's first count includes the messages that a dead client held, unless they wait for some timer. */
+async function countReady(gateway: Gateway, queue: string): Promise<number> {
+  const socket = await openPublisher(gateway);
+  socket.send(1, "queue.declare", { queue, passive: true });
+  const { messageCount } = await socket.expect("queue.declare-ok");
+  socket.destroy();
+  return messageCount;
 }
 
 describe("after kill -9 of gateway and nats-server", () => {
@@ -69,10 +77,9 @@ describe("after kill -9 of gateway and nats-server", () => {
     await killBoth(first);
     socket.destroy();
 
-    const start = ownTime();
     const second = await startGateway({ dataDir });
+    expect(await countReady(second, "q")).toBe(3);
     const got = await consumeAll(second, "q", 3);
-    expect(Math.max(...got.map(({ at }) => at)) - start).toBeLessThan(10_000);
     expect(got.map(({ text }) => text).sort(ascending)).toEqual(["given back", "held", "ready"]);
     for (const { text, redelivered } of got) if (text !== "ready") expect([text, redelivered]).toEqual([text, true]);
     await second.stop();
@@ -124,10 +131,9 @@ describe("after kill -9 of the gateway alone", () => {
     await first.kill("SIGKILL");
     socket.destroy();
 
-    const start = ownTime();
     const second = await startGateway({ dataDir });
+    expect(await countReady(second, "q")).toBe(texts.length);
     const got = await consumeAll(second, "q", texts.length);
-    expect(Math.max(...got.map(({ at }) => at)) - start).toBeLessThan(10_000);
     expect(got.map(({ text }) => text).sort(ascending)).toEqual([...texts].sort(ascending));
     expect(got.filter(({ redelivered }) => redelivered).length).toBeGreaterThanOrEqual(10);
     const own = embeddedPid(second);

@@ -4,7 +4,6 @@ import { type ChannelModel, type ConfirmChannel, connect as connectTo } from "am
 import { afterEach, describe, expect, it } from "vitest";
 import { type Gateway, type GatewayOptions, startGateway } from "../../harness/gateways/gateway.ts";
 import { isReference } from "../../harness/gateways/reference.ts";
-import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 
@@ -137,11 +136,12 @@ describe.runIf(!isReference)("our gateway", () => {
     await new Promise((resolve) => setTimeout(resolve, 1_100));
     await first.crash();
 
-    const since = ownTime();
     const second = await start({ dataDir });
     expect(await exists(second, "exclusive")).toBe(false);
+    // The held messages are ready at the first count. They do not wait for the ack wait or for any other timer.
+    const { messageCount } = await (await open(second)).channel.checkQueue("work");
+    expect(messageCount).toBe(texts.length - 90);
     const taken = await take(second, "work", texts.length - 90);
-    expect(ownTime() - since).toBeLessThan(30_000); // not after the ack wait of five minutes
     const left = new Set(taken.map(({ text }) => text));
     expect([...texts.slice(90)].filter((text) => !left.has(text))).toEqual([]);
     expect(texts.slice(0, 90).filter((text) => left.has(text))).toEqual([]);

@@ -8,7 +8,6 @@ import { bootGateway } from "../../harness/gateways/booted.ts";
 import { failToStart } from "../../harness/gateways/gateway.ts";
 import { isReference } from "../../harness/gateways/reference.ts";
 import { startNats } from "../../harness/nats/server.ts";
-import { ownTime } from "../../harness/own-time.ts";
 import { releaseAll } from "../../harness/owned.ts";
 
 afterEach(releaseAll);
@@ -89,10 +88,10 @@ describe.runIf(!isReference)("our gateway over a nats-server of its user's", () 
   it("stops at a signal while it waits at boot", async () => {
     const nats = await startNats();
     const end = await muteLeader(nats.url);
-    const begun = ownTime();
-    const { code, lines } = await failToStart({ args: ["--nats-url", nats.url], stopAt: "created the stream" });
+    // The wait would outlast the test, so only the signal can end it.
+    const args = ["--nats-url", nats.url, "--nats-timeout", "3600"];
+    const { code, lines } = await failToStart({ args, stopAt: "created the stream" });
     expect(code).toBe(0);
-    expect(ownTime() - begun).toBeLessThan(12_000);
     expect(lines.filter(({ level }) => level === "fatal")).toEqual([]);
     await end();
     await nats.stop();

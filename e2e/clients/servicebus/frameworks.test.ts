@@ -3,6 +3,7 @@
 // own client the transactions.
 import { ServiceBusAdministrationClient, type ServiceBusClient } from "@azure/service-bus";
 import { beforeAll, expect, it } from "vitest";
+import { PATIENCE } from "../../harness/patience.ts";
 import { connect, connectionString, putToken, startNamespace } from "../../harness/servicebus/namespace.ts";
 import { Transactor } from "../../harness/transactor.ts";
 
@@ -16,7 +17,7 @@ beforeAll(async () => {
 
 async function bodies(client: ServiceBusClient, queue: string): Promise<unknown[]> {
   const receiver = client.createReceiver(queue);
-  const messages = await receiver.receiveMessages(10, { maxWaitTimeInMs: 5_000 });
+  const messages = await receiver.receiveMessages(10, { maxWaitTimeInMs: PATIENCE });
   for (const message of messages) await receiver.completeMessage(message);
   return messages.map(({ body }) => body);
 }
@@ -122,7 +123,8 @@ it("Azure Functions: how long the queue is, and how old its first message, decid
   const receiver = client.createReceiver("work");
   const [first] = await receiver.peekMessages(1);
   expect(first?.body).toBe(1);
-  expect(Math.abs((first?.enqueuedTimeUtc?.getTime() ?? 0) - before)).toBeLessThan(60_000);
+  expect(Number(first?.enqueuedTimeUtc)).toBeGreaterThanOrEqual(before);
+  expect(Number(first?.enqueuedTimeUtc)).toBeLessThanOrEqual(Date.now());
   const { activeMessageCount, deadLetterMessageCount } = await admin.getQueueRuntimeProperties("work");
   expect([activeMessageCount, deadLetterMessageCount]).toEqual([3, 0]);
   expect((await receiver.receiveMessages(3)).length).toBeGreaterThan(0); // peeking took none

@@ -10,7 +10,6 @@ import {
 } from "amqplib";
 import { type Gateway, startGateway } from "../gateways/gateway.ts";
 import { type NatsServer, startNats } from "../nats/server.ts";
-import { ownTime } from "../own-time.ts";
 import { until } from "../patience.ts";
 
 /** Clients of a gateway, by its number; the first one leads. */
@@ -133,10 +132,7 @@ export function publish(channel: ConfirmChannel, exchange: string, key: string, 
   });
 }
 
-/** Takes and acknowledges all that is ready. */
-/** Milliseconds until the operation is no longer refused. */
-export async function timeUntilGranted(operation: () => Promise<unknown>): Promise<number> {
-  const since = ownTime();
+/** Repeats the operation until it is no longer refused. */
+export async function untilGranted(operation: () => Promise<unknown>): Promise<void> {
   await until(async () => (await codeOf(operation())) === 200);
-  return ownTime() - since;
 }

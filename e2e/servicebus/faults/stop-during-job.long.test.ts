@@ -12,7 +12,7 @@ import { startGateway } from "../../harness/gateways/gateway.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { NatsTap } from "../../harness/nats/tap.ts";
 import { temporaryFolder } from "../../harness/owned.ts";
-import { until } from "../../harness/patience.ts";
+import { PATIENCE, until } from "../../harness/patience.ts";
 import { connectTo, openReceiver } from "../../harness/rhea/links.ts";
 import { entityFile, tokenFor } from "../../harness/servicebus/entity-file.ts";
 import {
@@ -267,18 +267,20 @@ it("a stopping gateway is no successor", async () => {
 });
 
 it("a waiting session is no job, although its client schedules messages for other sessions", async () => {
-  const queue = await queueWith([], { requiresSession: true });
-  const gateway = await startStopping("10");
+  const queue = await queueWith([], { requiresSession: true, lockDuration: "PT5M" });
+  const gateway = await startStopping();
   const client = clientOf(gateway);
   const session = await client.acceptSession(queue, "a");
-  const waiting = session.receiveMessages(1, { maxWaitTimeInMs: 60_000 }).catch(() => undefined);
+  // The receive, the session's lock and the stop's timeout all outlast the test's patience.
+  const waiting = session.receiveMessages(1, { maxWaitTimeInMs: 3_600_000 }).catch(() => undefined);
   const sender = client.createSender(queue);
   const schedule = () => sender.scheduleMessages({ body: "", sessionId: "b" }, new Date(Date.now() + 60_000));
   await schedule();
   const timer = setInterval(() => schedule().catch(() => undefined), 200);
-  const stoppingAt = performance.now();
-  await gateway.stop().finally(() => clearInterval(timer));
-  expect(performance.now() - stoppingAt, "the stop has ended before its timeout").toBeLessThan(10_000);
+  const stopped = gateway.stop().then(() => "stopped");
+  const outcome = await Promise.race([stopped, sleep(PATIENCE, "waiting", { ref: false })]);
+  clearInterval(timer);
+  expect(outcome).toBe("stopped");
   await waiting;
 });
 
