@@ -191,7 +191,9 @@ describe("a restricted user", () => {
 
   it("cannot act while a lapsed lease may hide a change of rights", async () => {
     const { user, reached } = guarded({ holdsLease: false });
-    expect(await publish(user)).toBe("unknown");
+    const outcome = publish(user);
+    expect(reached, "the publish").not.toHaveBeenCalled();
+    expect(await outcome).toBe("unknown");
     for (const act of [
       () => user.commit([], []),
       () => user.purgeQueue(fake({}), "own"),
