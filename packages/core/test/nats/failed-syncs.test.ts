@@ -9,7 +9,7 @@ import type { JetStream, PublishOutcome, PublishSink } from "../../src/ports/jet
 import { bytes, NONE, open } from "./harness.ts";
 
 const SUBJECT = "amqp._.q";
-const PERSISTENT = { properties: encodeProperties({ deliveryMode: 2 }), body: [bytes("x")], format: undefined };
+const PERSISTENT = { properties: encodeProperties({ deliveryMode: 2 }), body: [bytes("x")] };
 
 /** Opens a JetStream whose syncs all fail. `synced` lists the streams that it has tried to sync. */
 async function start() {
