@@ -134,8 +134,8 @@ export const ACCESS_FAULTS: Faults = {
   },
   "policies-need-no-tag": {
     patches: [["packages/admin/src/http/management/access.ts", 'tags: ["policymaker", "administrator"]', "tags: TAGS"]],
-    file: "e2e/security/route-statuses.test.ts",
-    title: "answers every route for every tag as the release did",
-    failure: "mismatched",
+    file: "packages/admin/test/admission/requests.test.ts",
+    title: 'the routes for the tag policymaker admit only ["policymaker","administrator"]',
+    failure: "expected [ 'management', 'policymaker'",
   },
 };
