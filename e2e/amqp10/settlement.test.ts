@@ -137,7 +137,7 @@ describe("credit", () => {
     for (const share of [old, ...links.map(({ texts }) => texts.length)]) expect(share).toBeGreaterThanOrEqual(90);
   });
 
-  it("that is drained on an empty queue returns within 50 ms, although other consumers wait", async () => {
+  it("that is drained on an empty queue returns at once, although other consumers wait", async () => {
     const { queue, channel } = await filled(0);
     await channel.consume(queue, () => undefined);
     const { receiver } = await openReceiver(await connect10(), { source: queue, ...ALL, credit_window: 0 });

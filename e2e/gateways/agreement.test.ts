@@ -232,7 +232,7 @@ describe("exclusiveness", () => {
     await channel.deleteQueue(queue);
   }
 
-  it("holds across gateways, and ends within a second of its owner's socket", async () => {
+  it("holds across gateways, and ends with its owner's socket", async () => {
     const owner = await fleet.connect(1);
     await (await owner.createChannel()).assertQueue("r", { exclusive: true });
     for (const number of [0, 2]) {

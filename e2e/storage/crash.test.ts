@@ -64,7 +64,7 @@ describe("after kill -9 of gateway and nats-server", () => {
     await second.stop();
   });
 
-  it("what was held or given back is there within ten seconds, flagged redelivered", async () => {
+  it("what was held or given back is there at once, flagged redelivered", async () => {
     const dataDir = temporaryFolder("amqp-crash");
     const first = await startGateway({ dataDir });
     const socket = await openPublisher(first);
