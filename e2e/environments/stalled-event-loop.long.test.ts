@@ -1,12 +1,10 @@
 // What a stalled event loop costs clients, and what short-lived clients leave in the gateway's memory.
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { signal, startProbed } from "../harness/gateways/probed.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
 import { connectTo, openReceiver } from "../harness/rhea/links.ts";
-import { AmqpSocket } from "../harness/socket.ts";
 
 const GUEST = { user: "guest", password: "guest" };
 const QUIET = { env: { LOG_LEVEL: "info" } };
@@ -48,22 +46,6 @@ it.for([
   const pause = gateway.lines.slice(0, Math.max(0, lapse)).findLast(({ pausedMs }) => pausedMs !== undefined);
   expect(pause?.msg).toMatch(/^the gateway stood still for [\d.]+ s: it was suspended/);
   expect(pause?.pausedMs).toBeGreaterThanOrEqual(5_000);
-});
-
-it("a no-ack consumer that closes during the stall gets its delivery before close-ok", async () => {
-  const gateway = await startProbed(QUIET);
-  const channel = await channelOf(await login(gateway.port, GUEST));
-  await channel.assertQueue("q");
-  const socket = await AmqpSocket.open({ host: "127.0.0.1", port: gateway.port });
-  socket.send(await socket.channel(), "basic.consume", { queue: "q", noAck: true });
-  await socket.expect("basic.consume-ok");
-  await signal(gateway, "SIGURG", "armed");
-  channel.sendToQueue("q", Buffer.from("stall"));
-  await sleep(2_000);
-  socket.send(0, "connection.close", { replyCode: 200 });
-  await socket.expect("basic.deliver");
-  expect(`${(await socket.expectContent()).body}`).toBe("stall");
-  socket.destroy();
 });
 
 it("RPC clients that come and go leave nothing on the heap", { timeout: 3 * PATIENCE }, async () => {

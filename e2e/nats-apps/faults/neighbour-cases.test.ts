@@ -34,6 +34,16 @@ it.for(["amqp.orders.*", "amqp.*.*", "amqp.*x.y"])(
   },
 );
 
+it("removes a subject transform, which would store confirmed messages where no queue reads them", async () => {
+  const { env, booted, neighbour, channel } = await open();
+  await channel.assertQueue("work");
+  await booted.stop();
+  await neighbour.manager.streams.update("AMQP", { subject_transform: { src: "amqp.>", dest: "moved.>" } });
+  const next = await channelOn(await gateway(env));
+  expect(await burst(next, "work", 1, 1)).toBe(1);
+  expect(await drain(next, "work")).toHaveLength(1);
+});
+
 it("passes the messages of a purged subject with few requests", async () => {
   const { neighbour, channel } = await open();
   await channel.assertExchange("logs", "direct");

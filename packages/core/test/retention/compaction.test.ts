@@ -126,6 +126,30 @@ test("an unacknowledged first message stays when one that its queue never held i
   expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
 });
 
+// The compaction sees a consumer without deliveries, so only its filters show that the purge could hit one.
+test("no purge removes a message that its queue never held, but that is delivered during the compaction", async () => {
+  const { broker } = rig;
+  const session = broker.openClient();
+  // A compaction purges the subjects of one exchange only beside a message that an earlier one has seen.
+  await litter();
+  await soon(1);
+  const acknowledgeLast = await new Promise<() => Promise<void>>((resolve, reject) =>
+    meanwhile.set("allConsumers", async () => {
+      await publish(broker, "x", "late", "before its binding");
+      await broker.bind(session, [{ queue: "forgotten", exchange: "x", key: "late", arguments: "" }]);
+      await publish(broker, "", "forgotten", "acknowledged");
+      await nearlyFull();
+      // This view has read the bindings already. The next one has the new binding.
+      meanwhile.set("allConsumers", async () => {
+        meanwhile.set("subjects", () => pull("forgotten", 3).then(resolve, reject));
+      });
+    }),
+  );
+  await soon(2);
+  await acknowledgeLast();
+  expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
+});
+
 test.for(["subjects", "purge"] as const)(
   "an unacknowledged first message stays when its queue is bound during a compaction, before the step %s",
   async (step) => {

@@ -7,6 +7,7 @@ import { afterEach, expect, it } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { closing, login } from "../../harness/amqplib/logins.ts";
 import { openChannel, startStage } from "../../harness/faults/stage.ts";
+import { bootGateway } from "../../harness/gateways/booted.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
 import { openNats } from "../../harness/nats/client.ts";
 import { startNats } from "../../harness/nats/server.ts";
@@ -17,7 +18,8 @@ import { connectionString } from "../../harness/servicebus/namespace.ts";
 
 afterEach(releaseAll);
 
-const start = (url: string) => startGateway({ env: { NATS_URL: url }, args: ["--vhosts", "*"] });
+const on = (url: string) => ({ env: { NATS_URL: url }, args: ["--vhosts", "*"] });
+const start = (url: string) => bootGateway(on(url));
 
 async function publish(channel: ConfirmChannel, exchange: string, key: string, texts: readonly string[]) {
   for (const text of texts) channel.publish(exchange, key, Buffer.from(text));
@@ -31,7 +33,7 @@ it.for([
 ])("a bind during a compaction's purge keeps the held message: %o", async ({ vhost, dies }) => {
   const nats = await startNats();
   const tap = await NatsTap.start(nats.port);
-  const compacting = await start(tap.url);
+  const compacting = await startGateway(on(tap.url));
   const acks = await NatsTap.start(nats.port);
   const serving = await start(acks.url);
   const open = () => openChannel(`${serving.url}/${vhost}`);
@@ -126,7 +128,7 @@ it.for([{ durable: true }, { durable: false }, { exclusive: true }])(
   "an idle owner does not take a message that a late update has skipped for a settled one: %o",
   async (options) => {
     const nats = await startNats();
-    const gateway = await startGateway({
+    const gateway = await bootGateway({
       env: { NATS_URL: nats.url, AMQP_PROFILE: "rabbitmq", AMQP_CLASSIC_QUEUES: "consumers" },
     });
     const natsClient = await openNats(nats.url);
@@ -159,7 +161,7 @@ it.for(["%2F", "shop"])(
   async (vhost) => {
     const nats = await startNats();
     const [late, slow] = [await NatsTap.start(nats.port), await NatsTap.start(nats.port)];
-    const former = await start(late.url);
+    const former = await startGateway(on(late.url));
     const first = await openChannel(`${former.url}/${vhost}`);
     await first.assertQueue("work");
     late.hold(/CONSUMER\.CREATE/, '"update"');
@@ -193,13 +195,19 @@ it.for(["%2F", "shop"])(
 
 it("a publisher without confirms is closed with 320 if NATS does not answer its publish", async () => {
   const tap = await NatsTap.start((await startNats()).port);
-  const gateway = await startGateway({ env: { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "3" } });
+  const gateway = await bootGateway({ env: { NATS_URL: tap.url, AMQP_NATS_TIMEOUT: "3" } });
   const connection = await login(gateway.port, { user: "guest", password: "guest" });
   const channel = await connection.createChannel();
   await channel.assertQueue("work");
   tap.hold(/^amqp\._\.work/);
+  const closed = closing(connection);
   channel.sendToQueue("work", Buffer.from("lost"));
-  expect(await closing(connection)).toMatchObject({ code: 320 });
+  await until(() => gateway.lines.some(({ msg }) => msg === "a publish without confirm was not stored"));
+  const stillOpen = connection.createChannel().then(
+    () => "the connection is still open",
+    () => closed,
+  );
+  expect(await Promise.race([closed, stillOpen])).toMatchObject({ code: 320 });
   await gateway.stop();
 });
 
