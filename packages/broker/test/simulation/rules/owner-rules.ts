@@ -329,6 +329,33 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     deepStrictEqual((await client.get("work"))?.seen.redelivered, true);
   },
 
+  // A former leader's late update takes a filter from the consumer, which then skips a message. The checkpoint passes
+  // that message. The leader replaces the consumer, but the owner's watch of the topology lags. Its next pull reaches
+  // the new consumer while it still trusts the checkpoint.
+  "skipped-discarded: a message that a replaced consumer had skipped does not count as settled": async () => {
+    const { site, client, publish } = await prepare({}, { keepsClassicConsumers: true });
+    const { nats } = site;
+    const received: Received[] = [];
+    await client.consume("work", 1, (message) => received.push(message));
+    const consumer = nats.consumers.get("work");
+    ok(consumer !== undefined);
+    consumer.spec = { ...consumer.spec, filters: ["amqp._.work"] };
+    await publish(client);
+    const skipped = nats.last;
+    for (let count = 0; count < 2; count++) await client.publish("", "work");
+    await until(() => received.length === 1);
+    client.settle(received[0] as Received, "ack");
+    await until(() => received.length === 2);
+    // The gateways watch in the order of their starts.
+    const resume = nats.holdWatcher(1);
+    await until(() => nats.consumers.get("work")?.spec.deliversAll === true);
+    client.settle(received[1] as Received, "ack");
+    await sleep(200);
+    resume();
+    await sleep(5_000);
+    deepStrictEqual(received[2]?.delivery.sequence, skipped);
+  },
+
   // The gateway is cut off, so its owner ends with an acknowledgement that no checkpoint has. A late event then makes
   // that owner take one more step. A checkpoint's timer from that step could outlast the gateway.
   "checkpoint-after-end: an owner that has ended schedules no checkpoint": async () => {
