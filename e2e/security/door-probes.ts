@@ -2,6 +2,7 @@
 import { request as plain } from "node:http";
 import { request as secure } from "node:https";
 import type { SecureContext } from "node:tls";
+import { inspect } from "node:util";
 import { AMQPWebSocketClient } from "@cloudamqp/amqp-client/amqp-websocket-client";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { connect } from "amqplib";
@@ -22,10 +23,14 @@ export interface Credentials {
   readonly password: string;
 }
 
+/** An internal error is no refusal: the client has got past the door, and has met a bug behind it. */
 const succeeds = (attempt: Promise<unknown>): Promise<boolean> =>
   attempt.then(
     () => true,
-    () => false,
+    (error: unknown) => {
+      if (/amqp:internal-error|INTERNAL.ERROR/.test(inspect(error))) throw error;
+      return false;
+    },
   );
 
 export function amqp091({ host, port, secureContext }: Endpoint, { user, password }: Credentials): Promise<boolean> {
