@@ -35,7 +35,8 @@ it.for([
   const tap = await NatsTap.start(nats.port);
   const compacting = await startGateway(on(tap.url));
   const acks = await NatsTap.start(nats.port);
-  const serving = await start(acks.url);
+  // In this process, its work would hold up the other gateway's tap until that one loses its lease and its lead.
+  const serving = await startGateway(on(acks.url));
   const open = () => openChannel(`${serving.url}/${vhost}`);
   const [channel, holder] = [await open(), await open()];
   for (const queue of ["work", "other"]) await channel.assertQueue(queue);
