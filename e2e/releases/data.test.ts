@@ -38,10 +38,10 @@ function openCopy(release: string, env: Record<string, string>, archive?: string
 }
 
 /**
- * The gate opens every release on the embedded server. In the other places it opens only the two oldest
- * formats and the two latest.
+ * The gate opens every release on the embedded server. In the other places it opens only the oldest
+ * release with Service Bus, and the latest one.
  */
-const IN_EACH_PLACE = isLongRun ? RELEASES : ["9eef273", "a595f2e", "d90b3032", "2259e03e"];
+const IN_EACH_PLACE = isLongRun ? RELEASES : ["a595f2e", "2259e03e"];
 
 function inEachPlace(releases: readonly string[]) {
   return Object.entries(PLACES).flatMap(([place, open]) =>
