@@ -343,12 +343,13 @@ export const OWNER_RULES: Readonly<Scenarios> = {
     await publish(client);
     const skipped = nats.last;
     for (let count = 0; count < 2; count++) await client.publish("", "work");
-    await until(() => received.length === 1, RECOVERY_MS);
+    ok(await until(() => received.length === 1, RECOVERY_MS), "the consumer receives nothing");
     client.settle(received[0] as Received, "ack");
-    await until(() => received.length === 2, RECOVERY_MS);
+    ok(await until(() => received.length === 2, RECOVERY_MS), "the consumer receives nothing");
     // The gateways watch in the order of their starts.
     const resume = nats.holdWatcher(1);
-    await until(() => nats.consumers.get("work")?.spec.deliversAll === true, RECOVERY_MS);
+    const isReplaced = () => nats.consumers.get("work")?.spec.deliversAll === true;
+    ok(await until(isReplaced, RECOVERY_MS), "the leader has not replaced the consumer");
     client.settle(received[1] as Received, "ack");
     await sleep(200);
     resume();
