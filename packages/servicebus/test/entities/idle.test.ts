@@ -87,6 +87,7 @@ async function open(): Promise<LocalGateway> {
     if (storesUse) await idle.storeUses();
     entities.close();
     await store.close(storesUse);
+    await Promise.all([publishing.flush(), delivering.flush()]);
     await Promise.all([publishing.close(), delivering.close()]);
   };
   return { store, records, entities, idle, close };
@@ -211,6 +212,9 @@ it("a gateway that leaves without storing its uses may have used any entity", as
   await make("queue", "unsure");
   await pass(5);
   await (await open()).close(false);
+  // A real gateway gives up its lease through NATS, after its last announcement. Here the lease has ended at once.
+  for (const { store } of gateways)
+    await expect.poll(() => store.announcements?.idle("unsure", 5 * IDLE_SWEEP_INTERVAL_MS)).toBeUndefined();
   expect(await pass(4)).toContain("unsure");
 });
 
