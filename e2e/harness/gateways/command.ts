@@ -14,7 +14,7 @@ export interface Ran {
 }
 
 /** Starts a command; `started.end` resolves when it has ended. */
-export function start(args: readonly string[], env: NodeJS.ProcessEnv = {}, input = ""): Started {
+export function start(args: readonly string[], env: NodeJS.ProcessEnv = {}, input: string | Buffer = ""): Started {
   const child = spawn(process.execPath, [BIN, ...args], {
     env: { ...BARE_ENV, HOME: process.env.HOME, ...env },
     stdio: ["pipe", "pipe", "pipe"],
@@ -26,12 +26,22 @@ export function start(args: readonly string[], env: NodeJS.ProcessEnv = {}, inpu
   child.stderr.on("data", (data) => {
     said += data;
   });
+  let printed = "";
+  child.stdout.on("data", (data) => {
+    printed += data;
+  });
   // What is closed by `unread` has no end.
   const out = text(child.stdout).catch(() => "");
   const end = Promise.all([once(child, "close"), out, text(child.stderr)]).then(
     ([[code], out, err]): Ran => ({ code, out, err }),
   );
-  return { end, kill: (signal) => child.kill(signal), said: () => said, unread: () => child.stdout.destroy() };
+  return {
+    end,
+    kill: (signal) => child.kill(signal),
+    said: () => said,
+    printed: () => printed,
+    unread: () => child.stdout.destroy(),
+  };
 }
 
 export interface Started {
@@ -41,6 +51,8 @@ export interface Started {
   unread(): void;
   /** What stands on standard error so far. */
   said(): string;
+  /** The same for standard output. */
+  printed(): string;
 }
 
 /** Follows a command's output on both streams of a reused process, before the exit code and a line break. */

@@ -129,7 +129,7 @@ async function runJob<T>(
   const { stream, bucket, nats } = place;
   const controller = new AbortController();
   const abort = (signal: string): void => controller.abort(new Error(`interrupted by ${signal}`));
-  process.once("SIGINT", abort).once("SIGTERM", abort);
+  process.once("SIGHUP", abort).once("SIGINT", abort).once("SIGTERM", abort);
   try {
     return await withServer(place, name === "restore", (served) =>
       withNats(served, ({ publishing }) => {
@@ -143,7 +143,7 @@ async function runJob<T>(
     if (error instanceof BootError || !(error instanceof Error)) throw error;
     throw new BootError(`the ${name} failed`, error.message, { cause: error });
   } finally {
-    process.off("SIGINT", abort).off("SIGTERM", abort);
+    process.off("SIGHUP", abort).off("SIGINT", abort).off("SIGTERM", abort);
   }
 }
 
