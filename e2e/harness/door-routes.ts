@@ -67,7 +67,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "a right on the queue or exchange": routes(`
     PUT,DELETE queues/*/*  DELETE queues/*/*/contents  POST queues/*/*/get
     GET queues/*/*/peek  GET queues/*/*/dead-letters  POST queues/*/*/move  POST queues/*/*/discard
-    POST queues/*/*/repair  GET queues/*/*/delayed  GET exchanges/*/*/delayed
+    GET queues/*/*/count  POST queues/*/*/repair  GET queues/*/*/delayed  GET exchanges/*/*/delayed
     PUT,DELETE exchanges/*/*  POST exchanges/*/*/publish
     POST bindings/*/e/*/q/*  DELETE bindings/*/e/*/q/*/*  POST bindings/*/e/*/e/*  DELETE bindings/*/e/*/e/*/*`),
   "the tag policymaker": routes(`
@@ -88,6 +88,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET permissions  GET,PUT,DELETE permissions/*/*  GET vhosts/*/permissions  GET vhosts/*/topic-permissions
     GET topic-permissions  GET,PUT,DELETE topic-permissions/*/*  DELETE topic-permissions/*/*/*
     PUT,DELETE servicebus/*  PUT,DELETE servicebus/*/rules/*  POST servicebus/*/send
+    GET servicebus/*/count
     GET servicebus/*/peek  GET servicebus/*/dead-letters  POST servicebus/*/move  POST servicebus/*/discard
     POST servicebus/*/repair`),
 };

@@ -114,7 +114,7 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
     [Q, "queues/%2F/dead", "work"],
     [E, "servicebus/jobs", "events"],
   ] as const) {
-    for (const part of ["peek?decode=true", "dead-letters"]) await check(`GET ${path}/${part}`);
+    for (const part of ["peek?decode=true", "count", "dead-letters"]) await check(`GET ${path}/${part}`);
     const [{ sequence }] = await http.get(`${named}/peek`);
     await check(`POST ${path}/repair`, {}, { sequence, payload: "new", to_queue: target });
     await check(`POST ${path}/move`, {}, { count: 1, to_queue: target });

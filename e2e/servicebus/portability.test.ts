@@ -215,10 +215,9 @@ describe("a dead letter", () => {
   });
 
   it("ends a forwarding circle, which must not multiply messages without bound", async () => {
-    await admin.updateQueue({
-      ...(await admin.createQueue("circle", { requiresDuplicateDetection: true })),
-      forwardTo: "circle",
-    });
+    const circle = await admin.createQueue("circle", { requiresDuplicateDetection: true });
+    await admin.createQueue("circle-back", { forwardTo: "circle" });
+    await admin.updateQueue({ ...circle, forwardTo: "circle-back" });
     await client.createSender("circle").sendMessages({ body: 1 });
     expect((await receiveOne(client.createReceiver("circle", { subQueueType: "deadLetter" }))).deadLetterReason).toBe(
       "MaxTransferHopCountExceeded",

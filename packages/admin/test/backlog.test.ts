@@ -93,6 +93,16 @@ it("reports a work queue with a time to live whose consumer has died", () => {
   );
 });
 
+it.each([
+  [{ vhost: "/", queue: "orders" }, "requeues its messages"],
+  [{ entity: "orders" }, "return when their locks expire"],
+])("says what closing a stuck consumer of %j does", (labels, effect) => {
+  const stuck: Reading = { ...IDLE, role: "work", ready: 5, unacked: 1, consumers: 1, at: 0, clients: [client] };
+  const backlog = new Backlog(labels, toPeriods(60_000), stuck);
+  for (const at of [0, 600_000]) backlog.record({ ...stuck, at });
+  expect(backlog.findings).toMatchObject([{ kind: "consumers-stuck", remedy: expect.stringContaining(effect) }]);
+});
+
 it("ends the trouble when messages are settled again", () => {
   const kinds = follow((step) => ({ ready: 5, unacked: 1, consumers: 1, ...working(step < 10 ? 0 : 1) }));
   expect(kinds.slice(9)).toEqual(["consumers-stuck", undefined, undefined]);

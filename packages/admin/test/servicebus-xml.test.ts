@@ -7,8 +7,8 @@ import { toResource } from "../src/http/servicebus/resource.ts";
 import { readRule, ruleNode } from "../src/http/servicebus/rule-xml.ts";
 import { childrenOf, readXml, writeXml } from "../src/http/servicebus/xml.ts";
 
-/** What XML can hold; a carriage return reads as the end of a line. */
-const text = fc.string({ unit: "grapheme", minLength: 1 }).map((each) => each.replace(/[\r\p{C}]/gu, "x"));
+/** What XML can hold. */
+const text = fc.string({ unit: "grapheme", minLength: 1 }).map((each) => each.replace(/\p{C}/gu, "\r"));
 const value = fc.oneof(
   text,
   fc
@@ -79,6 +79,10 @@ describe("a document", () => {
   it("is not read where that would take minutes", () => {
     const levels = Array.from({ length: 8_000 }, (_, level) => `<a xmlns:n${level}="u">`);
     expect(readXml(`${levels.join("")}${"</a>".repeat(levels.length)}`)).toBeUndefined();
+  });
+
+  it("keeps a carriage return", () => {
+    expect(readXml(writeXml({ name: "a", attributes: {}, content: "b\r\nc\r" }))?.textContent).toBe("b\r\nc\r");
   });
 
   it("is XML for others too, whatever a text holds", () => {

@@ -31,6 +31,15 @@ it.each([
   expect(found?.causes?.map(({ queue }) => queue)).toEqual(names);
 });
 
+it("names the delayed exchange whose stream blocks a publisher, and no queue of the message stream", () => {
+  const streams = [stream, { ...stream, name: "AMQP_DELAY" }];
+  const exchange = { ...queue("later", 900, "AMQP_DELAY"), kind: "exchange", delayStream: "AMQP_DELAY" } as const;
+  const full = trouble("storage-full", "full", { stream: "AMQP_DELAY" });
+  const blocked = { ...trouble("publishers-blocked", "blocked"), stream: "AMQP", remedy: full.remedy };
+  const found = withStorageCauses([full, blocked], streams, [exchange, queue("a", 200)]);
+  expect(found.map(({ causes }) => causes)).toEqual(Array(2).fill([{ vhost: "shop", exchange: "later" }]));
+});
+
 it("counts all growing queues of a stream towards the time at which publishers are refused", () => {
   const growing = { ...trouble("backlog-growing", "grows"), stream: "AMQP", growth: 5 };
   const [found] = withStorageCauses([growing, growing], [{ ...stream, bytes: 300 }], []);

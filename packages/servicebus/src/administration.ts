@@ -261,8 +261,8 @@ export class ServiceBusAdministration {
   }
 
   /**
-   * Replaces all properties: one that is left out has its default again. A function derives them from the present ones.
-   * Authorization rules stay unless they are given.
+   * Replaces all properties: one that is left out has its default again. A function derives them from the stored ones,
+   * which have no defaults. Authorization rules stay unless they are given.
    */
   async update(
     path: string,
@@ -274,7 +274,7 @@ export class ServiceBusAdministration {
       for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
         const present = await this.#find(path);
         const wanted =
-          typeof properties === "function" ? properties(this.#toAdministered(present).properties) : properties;
+          typeof properties === "function" ? properties(present.properties) : this.#withoutEcho(properties, present);
         const record = { ...changed(present, wanted), ...(authorizationRules && { authorizationRules }) };
         checkEntity(record, this.#shared.store, present);
         await this.#checkTargets(record);
@@ -287,6 +287,15 @@ export class ServiceBusAdministration {
     const { queue } = entities.find(this.#pathOf(path)) ?? {};
     await atMost(FORWARD_TIMEOUT_MS, Promise.all([queue, queue?.deadLetters].map((each) => each?.forwarding.settled)));
     return this.#toAdministered(written);
+  }
+
+  /** SDKs send back the size limit that they have read. If it was that of the tier or of NATS, it must follow those. */
+  #withoutEcho(properties: Properties, present: EntityRecord): Properties {
+    const { MaxMessageSizeInKilobytes: sent, ...others } = properties;
+    const isComputed = present.properties.MaxMessageSizeInKilobytes === undefined;
+    return isComputed && sent === this.#toAdministered(present).properties.MaxMessageSizeInKilobytes
+      ? others
+      : properties;
   }
 
   /** Deletes the entity with all its messages. A topic is deleted with its subscriptions. */

@@ -32,12 +32,18 @@ export function Storage(): JSX.Element {
 
 function KeeperName({ kind, vhost, name }: Pick<Keeper, "kind" | "vhost" | "name">): JSX.Element {
   if (kind === "consumer") return <span>NATS consumer {name}</span>;
-  return <NameLink href={kind === "queue" ? linkTo("queues", vhost, name) : linkTo("servicebus", name)} name={name} />;
+  const link = (
+    <NameLink href={kind === "entity" ? linkTo("servicebus", name) : linkTo(`${kind}s`, vhost, name)} name={name} />
+  );
+  return kind === "exchange" ? <span>Delayed exchange {link}</span> : link;
 }
 
 const KEEPERS: readonly Column<Keeper>[] = [
   { title: "Name", cell: (keeper) => <KeeperName {...keeper} /> },
-  { title: "Location", cell: ({ kind, vhost }) => ({ queue: vhost, entity: "Service Bus", consumer: "NATS" })[kind] },
+  {
+    title: "Location",
+    cell: ({ kind, vhost }) => ({ queue: vhost, exchange: vhost, entity: "Service Bus", consumer: "NATS" })[kind],
+  },
   { title: "Stored", isNumber: true, cell: ({ bytes }) => octets(bytes) },
   { title: "Messages", isNumber: true, cell: ({ messages }) => count(messages) },
   {

@@ -1,6 +1,7 @@
 /** Counts the messages that a change of the policies pushes out of their queues by a lower length limit. */
 
 import type { JsonObject, Management } from "@amqp/protocols";
+import { toName } from "@amqp/translator";
 
 /** The messages that one queue has lost. They are counted just before the change. */
 export interface Overflow {
@@ -35,7 +36,7 @@ export async function watchOverflow(
       const before = filled.get(queue.name);
       const messages = before === undefined ? 0 : await countOverflow(management, before, queue);
       if (messages > 0)
-        overflows.push({ queue: queue.name, messages, isDeadLettered: queue.policy?.deadLetter !== undefined });
+        overflows.push({ queue: queue.name, messages, isDeadLettered: keepsDeadLetters(management, queue) });
     }
     return overflows;
   };
@@ -44,6 +45,19 @@ export async function watchOverflow(
 export function describeOverflow({ queue, messages, isDeadLettered }: Overflow): string {
   const counted = messages === 1 ? "1 message" : `${messages} messages`;
   return `the queue ${queue} ${isDeadLettered ? "dead-lettered" : "dropped"} ${counted} above its new length limit`;
+}
+
+/** Dead letters are lost unless their exchange leads somewhere. The keys of single messages are not examined. */
+function keepsDeadLetters(management: Management, { name, policy }: QueueReport): boolean {
+  if (policy?.deadLetter === undefined) return false;
+  const { exchange: word, key = name } = policy.deadLetter;
+  if (word === "") return key !== name && management.inspector.idOf("queue", key) !== undefined;
+  const exchange = toName(word);
+  return (
+    management.bindings(undefined, exchange).length > 0 ||
+    management.exchangeBindings().some(({ source }) => source === exchange) ||
+    management.exchanges(exchange)[0]?.alternate !== undefined
+  );
 }
 
 async function countOverflow(management: Management, before: QueueReport, after: QueueReport): Promise<number> {

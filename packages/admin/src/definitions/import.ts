@@ -4,11 +4,12 @@
  */
 
 import { isPlacementKey } from "@amqp/core";
-import { isRefusal } from "@amqp/core/ports";
+import { isRefusal, textIn } from "@amqp/core/ports";
 import type { JsonObject, Management, Preview, Users } from "@amqp/protocols";
 import type { EntityDefinitions } from "@amqp/servicebus";
 import { forEachConcurrently, OBJECT_COST, Slices } from "@amqp/util";
 import { type Overflow, watchOverflow } from "../actions/overflow.ts";
+import { flagChange, hasFlag } from "../vhosts/flags.ts";
 import { initialMetadata } from "../vhosts/initial-metadata.ts";
 import { fromVhostLimits } from "../vhosts/limits.ts";
 import { lackOfReplicatedRoom, lackOfRoom, type NamespaceLimits } from "../vhosts/quota.ts";
@@ -17,7 +18,7 @@ import type { Definitions, QueueDefinition } from "./format.ts";
 import { isOutlet, planOutlets } from "./outlets.ts";
 import { isFederationKey, planParameters } from "./parameters.ts";
 import { type Applied, Policies } from "./policies.ts";
-import { metadataIn, planSettings, toStep } from "./settings.ts";
+import { metadataIn, planSettings, protectsFromDeletion, toStep } from "./settings.ts";
 import { problemsOf, type Step } from "./step.ts";
 import { planUsers } from "./users.ts";
 
@@ -97,6 +98,11 @@ export async function planImport(
           { isPresent: root.settings.vhosts.includes(vhost) },
         ),
       );
+    if (isLive && protectsFromDeletion(definitions, vhost)) {
+      const isPresent = hasFlag(root, vhost, "deletion-protection");
+      const change = flagChange(vhost, "deletion-protection", true);
+      steps.settings.push(toStep(root, `deletion protection of vhost ${vhost}`, change, { isPresent }));
+    }
     const { settings } = management;
     const own = metadataIn(definitions, vhost);
     const merge =
@@ -218,7 +224,7 @@ export async function runImport(
     const missing = steps.filter(({ state }) => state === "new");
     await forEachConcurrently(missing, MAX_CONCURRENT_DECLARATIONS, async (step) => {
       const refusal = await step.run();
-      if (refusal !== undefined) refused.push(`${step.name}: ${refusal.text}`);
+      if (refusal !== undefined) refused.push(`${step.name}: ${textIn(refusal, step.vhost ?? "/")}`);
       finished += 1;
       done(finished, refusal === undefined ? step : undefined);
     });
@@ -262,7 +268,8 @@ async function planTopology(
       return {
         name: `exchange ${name}${where}`,
         details: `, ${type}${formatArguments(definition.arguments, applied)}`,
-        state: toState(previewer.exchange(name, declaration), applied),
+        state: toState(previewer.exchange(name, declaration), vhost, applied),
+        vhost,
         run: () => management.declareExchange(name, declaration),
       };
     }),
@@ -277,7 +284,8 @@ async function planTopology(
       return {
         name: `queue ${name}${where}`,
         details: formatArguments(definition.arguments, applied),
-        state: toState(previewer.queue(name, declaration), applied),
+        state: toState(previewer.queue(name, declaration), vhost, applied),
+        vhost,
         durableType: definition.durable ? String(definition.arguments["x-queue-type"] ?? "classic") : undefined,
         run: async () => {
           const made = await management.declareQueue(name, declaration);
@@ -304,19 +312,27 @@ async function planTopology(
         if (type === undefined) return { refused: `there is no exchange ${source}, here or in the file` };
         if (!(to === "queue" ? names : types).has(destination))
           return { refused: `there is no ${to} ${destination}, here or in the file` };
-        return toState(to === "queue" ? previewer.binding(binding, type) : previewer.exchangeBinding(between, type));
+        return toState(
+          to === "queue" ? previewer.binding(binding, type) : previewer.exchangeBinding(between, type),
+          definition.vhost,
+        );
       };
       const run: Step["run"] = () => (to === "queue" ? management.bind(binding) : management.bindExchange(between));
-      return { name, details: formatArguments(args), state: state(), run };
+      return { name, details: formatArguments(args), state: state(), vhost: definition.vhost, run };
     }),
   };
 }
 
 /** A refused argument that the declaration lacks came from the policy. */
-function toState(preview: Preview, { policy, arguments: applied }: Applied = { arguments: {} }): Step["state"] {
+function toState(
+  preview: Preview,
+  vhost: string,
+  { policy, arguments: applied }: Applied = { arguments: {} },
+): Step["state"] {
   if (!isRefusal(preview)) return preview;
   const isPolicy = preview.argument !== undefined && Object.hasOwn(applied, preview.argument);
-  return { refused: isPolicy ? `policy ${policy}: ${preview.text}` : preview.text };
+  const text = textIn(preview, vhost);
+  return { refused: isPolicy ? `policy ${policy}: ${text}` : text };
 }
 
 /** Formats the declared arguments, and those that a policy adds. */

@@ -24,11 +24,11 @@ export function toMetadata(vhost: JsonObject): Metadata | string {
   };
 }
 
-export function fromMetadata(metadata: Metadata | undefined): JsonObject {
+export function fromMetadata(metadata: Metadata | undefined, isProtected = false): JsonObject {
   if (metadata === undefined) return {};
   const { description = "", tags = [], defaultQueueType = "classic" } = metadata;
   const fields = { description, tags, default_queue_type: defaultQueueType };
-  return { ...fields, metadata: fields };
+  return { ...fields, metadata: { ...fields, ...(isProtected && { protected_from_deletion: true }) } };
 }
 
 /** The file's metadata of a virtual host, or their fault. */
@@ -37,6 +37,12 @@ export function metadataIn({ vhosts, parameters }: Definitions, vhost: string): 
   const limits = parameters.filter((each) => each.component === "vhost-limits" && each.vhost === vhost);
   const parts = [toMetadata(fields), ...[fields.limits, ...limits.map(({ value }) => value)].map(toVhostLimits)];
   return parts.find((part) => typeof part === "string") ?? Object.assign({}, ...parts);
+}
+
+/** RabbitMQ writes this flag into a virtual host's metadata. */
+export function protectsFromDeletion({ vhosts }: Definitions, vhost: string): boolean {
+  const fields: JsonObject = vhosts.find(({ name }) => name === vhost) ?? {};
+  return Object(fields.metadata).protected_from_deletion === true;
 }
 
 export function planSettings(

@@ -14,6 +14,8 @@ export interface Step {
   readonly durableType?: string | undefined;
   /** Whether the step is refused because the file uses federation. */
   readonly isFederation?: true;
+  /** The virtual host that a refusal of `run` should name. */
+  readonly vhost?: string;
   /** Further fields of its audit line. */
   readonly audit?: object;
   run(): Promise<Pick<Refusal, "text"> | undefined>;

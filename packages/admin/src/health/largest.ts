@@ -1,10 +1,11 @@
 /**
- * Ranks the queues, entities and NATS consumers by their stored bytes. Each gateway measures the virtual hosts that it
+ * Ranks the queues, delayed exchanges, entities and NATS consumers by their stored bytes. Each gateway measures the virtual hosts that it
  * leads, on request.
  */
 import type { ManagedBroker, StreamStorage } from "@amqp/broker/managed";
 import type { StorageUse } from "@amqp/core/ports";
 import { SharedTopic } from "@amqp/core/ports";
+import { splitSubscription } from "@amqp/servicebus";
 import { atMost, forEachConcurrently } from "@amqp/util";
 
 export const LARGEST_TOPIC: SharedTopic<Keeper> = new SharedTopic("largest");
@@ -21,6 +22,7 @@ export interface Keeper extends Omit<StorageUse, "kind"> {
   readonly kind: StorageUse["kind"] | "entity";
   readonly vhost: string;
   readonly stream: string;
+  readonly isTopic?: boolean;
 }
 
 type Broker = Pick<ManagedBroker, "inspectors" | "serviceBus" | "virtualHosts" | "manage">;
@@ -62,7 +64,8 @@ export class Largest {
       keepers.push(...ranked(await this.#ofEntities().catch(() => [])));
     }
     await forEachConcurrently(led(), VHOST_CONCURRENCY, async ({ vhost, stream = "", inspector }) => {
-      for (const use of await inspector.largest().catch(() => [])) keepers.push({ ...use, vhost, stream });
+      for (const use of await inspector.largest().catch(() => []))
+        keepers.push({ ...use, vhost, stream: use.delayStream ?? stream });
     });
     return keepers;
   }
@@ -80,12 +83,15 @@ export class Largest {
     const { explorer } = this.#broker.serviceBus ?? {};
     if (explorer === undefined) return [];
     const [entities, sizes] = await Promise.all([explorer.entities(), explorer.sizes()]);
+    const byTopic = Map.groupBy(entities, ({ path }) => splitSubscription(path)?.[0].toLowerCase());
     return entities.flatMap(({ path: name, kind, active, scheduled, deadLetter, transferDeadLetter }) => {
-      const [size, messages] = [sizes.get(name), active + scheduled + deadLetter + transferDeadLetter];
-      // A topic's size repeats those of its subscriptions.
-      return size === undefined || kind === "topic"
-        ? []
-        : { kind: "entity", vhost: "/", name, messages, ...size, ...UNSHARED };
+      const size = sizes.get(name);
+      const messages = scheduled + (kind === "topic" ? 0 : active + deadLetter + transferDeadLetter);
+      if (size === undefined || messages === 0) return [];
+      // A topic's size includes those of its subscriptions. The rest is its scheduled messages.
+      const subscriptions = byTopic.get(name.toLowerCase()) ?? [];
+      const bytes = subscriptions.reduce((rest, { path }) => rest - (sizes.get(path)?.bytes ?? 0), size.bytes);
+      return { kind: "entity", vhost: "/", name, messages, ...size, bytes, ...UNSHARED, isTopic: kind === "topic" };
     });
   }
 }

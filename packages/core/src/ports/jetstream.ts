@@ -401,6 +401,7 @@ export interface QueueStream extends SideStream {
 
 /** A virtual host's delayed messages. Its reader sees only those that are due. */
 export interface DelayStream extends SideStream {
+  readonly name: string;
   /** Reads all its messages, due or not. */
   readonly waiting: SideReader;
   exists(): Promise<boolean>;

@@ -25,6 +25,11 @@ export function deathOf(
   return isDeadLetter === true ? (byBroker ?? byFramework) : (byFramework ?? byBroker);
 }
 
+/** A message in the queue where it has failed, last or first, was sent back or retried: it is live work there. */
+export function isBackIn(queue: string, { headers }: JsonObject, death: DeathSummary | undefined): boolean {
+  return death?.origin === queue || (headers as JsonObject | undefined)?.["x-first-death-queue"] === queue;
+}
+
 /** The exchange and the routing key with which a dead letter was published. */
 export function addressBeforeDeath(properties: JsonObject): Pick<Delivery, "exchange" | "routingKey"> | undefined {
   const { exchange, "routing-keys": keys } = lastDeath(properties);

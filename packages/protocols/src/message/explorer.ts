@@ -112,12 +112,17 @@ export function isSelected(message: BrowsedMessage, selection: MessageSelection)
     (reason === undefined || reason === message.death?.reason) &&
     (origin === undefined || origin === message.death?.origin) &&
     (state === undefined || state === message.state) &&
-    (session === undefined || session === message.properties.session_id) &&
+    (session === undefined || isSameSession(session, message.properties.session_id)) &&
     (messageId === undefined || messageId === message.properties.message_id) &&
     (correlationId === undefined || correlationId === message.properties.correlation_id) &&
     (header === undefined || hasHeader(message, header)) &&
     (text === undefined || hasText(message.body, text))
   );
+}
+
+/** Service Bus ignores the case of session ids. */
+function isSameSession(wanted: string, id: unknown): boolean {
+  return typeof id === "string" && id.toLowerCase() === wanted.toLowerCase();
 }
 
 /** A crashing consumer returns all of its prefetched messages, so the operator has to name the faulty ones. */
@@ -218,6 +223,41 @@ const MAX_GROUPS = 1_000;
 /** A large message counts against the limit as several, because it takes longer to read. */
 const BYTES_PER_SCANNED_MESSAGE: number = 16 * 1024;
 
+/** How much of a queue was read. */
+type Extent = Pick<DeadLetterGroups, "scanned" | "isComplete">;
+
+/** Visits the first `limit` messages, or fewer large ones, until `visit` returns false. */
+async function scanFirst(
+  messages: AsyncIterable<BrowsedMessage>,
+  limit: number,
+  signal: AbortSignal | undefined,
+  visit: (message: BrowsedMessage) => boolean,
+): Promise<Extent> {
+  let scanned = 0;
+  let cost = 0;
+  for await (const message of messages) {
+    if (cost >= limit || signal?.aborted === true) return { scanned, isComplete: false };
+    scanned++;
+    cost += Math.max(1, message.body.length / BYTES_PER_SCANNED_MESSAGE);
+    if (!visit(message)) break;
+  }
+  return { scanned, isComplete: true };
+}
+
+/** Counts the selected messages among the first `limit`, or fewer large ones. */
+export async function countSelected(
+  explorer: QueueExplorer,
+  selection: MessageSelection,
+  limit: number,
+  signal?: AbortSignal,
+): Promise<{ readonly messages: number; readonly scanned: number; readonly isComplete: boolean }> {
+  const most = selection.count ?? selection.sequences?.size;
+  let messages = 0;
+  const visit = (message: BrowsedMessage): boolean => !isSelected(message, selection) || ++messages !== most;
+  const extent = await scanFirst(explorer.scan(selection), limit, signal, visit);
+  return { messages, ...extent };
+}
+
 /** Groups the dead letters among the first `limit` messages, or fewer large ones. */
 export async function groupDeadLetters(
   explorer: QueueExplorer,
@@ -225,24 +265,18 @@ export async function groupDeadLetters(
   signal?: AbortSignal,
 ): Promise<DeadLetterGroups> {
   const groups = new Map<string, DeadLetterGroup>();
-  let scanned = 0;
-  let cost = 0;
-  let isComplete = true;
-  for await (const { death, time, body } of explorer.scan()) {
-    if (cost >= limit || signal?.aborted === true) {
-      isComplete = false;
-      break;
-    }
-    scanned++;
-    cost += Math.max(1, body.length / BYTES_PER_SCANNED_MESSAGE);
-    if (death === undefined) continue;
+  let hasAllGroups = true;
+  const { scanned, isComplete } = await scanFirst(explorer.scan(), limit, signal, ({ death, time }) => {
+    if (death === undefined) return true;
     const key = JSON.stringify([death.reason, death.origin]);
     const { count = 0, oldest = time, newest = time } = groups.get(key) ?? {};
-    if (count === 0 && groups.size === MAX_GROUPS) isComplete = false;
+    if (count === 0 && groups.size === MAX_GROUPS) hasAllGroups = false;
     else
       groups.set(key, { ...death, count: count + 1, oldest: Math.min(oldest, time), newest: Math.max(newest, time) });
-  }
-  return { groups: [...groups.values()].sort((a, b) => b.count - a.count), scanned, isComplete };
+    return true;
+  });
+  const largestFirst = [...groups.values()].sort((a, b) => b.count - a.count);
+  return { groups: largestFirst, scanned, isComplete: isComplete && hasAllGroups };
 }
 
 const MAX_SKIP_CAUSES = 20;

@@ -1,6 +1,6 @@
 // Checks the properties and keys of an entity that administration or an import is about to store.
 
-import { withoutNamespace } from "../descriptions/addresses.ts";
+import { pathOf, withoutNamespace } from "../descriptions/addresses.ts";
 import { checkAuthorizationRules } from "../descriptions/authorization-rules.ts";
 import { checkLimits, readOptions } from "../descriptions/description.ts";
 import { DescriptionError } from "../descriptions/description-error.ts";
@@ -21,12 +21,18 @@ export function checkEntity(
   checkLimits(record);
   if (forwardsSessions(record) && !(present && forwardsSessions(present)))
     throw new DescriptionError(`${withoutNamespace(record.path)}: ${SESSIONS_NOT_FORWARDED}`);
+  if (present !== undefined && forwardsToItself(record) && !forwardsToItself(present))
+    throw new DescriptionError(
+      `${withoutNamespace(record.path)} cannot forward to itself, which would dead-letter all its messages: choose another ForwardTo`,
+    );
   checkAuthorizationRules(record.kind, record.authorizationRules);
   const { tier, maxMessageSize: tierSize } = store;
   const isResized = present === undefined || readOptions(present).maxBytes !== readOptions(record).maxBytes;
   if (tier !== undefined && isResized) checkTierSize(record);
   // Clients send back the size that they have read.
-  if (tier !== undefined && Number(record.properties.MaxMessageSizeInKilobytes) > toKilobytes(tierSize)) {
+  const { MaxMessageSizeInKilobytes: kilobytes } = record.properties;
+  const isKept = kilobytes === present?.properties.MaxMessageSizeInKilobytes;
+  if (tier !== undefined && !isKept && Number(kilobytes) > toKilobytes(tierSize)) {
     throw new DescriptionError(
       "MaxMessageSizeInKilobytes can be raised only in Azure's Premium tier: omit it, or unset AMQP_SERVICEBUS_TIER",
     );
@@ -36,6 +42,10 @@ export function checkEntity(
   const { maxMessageSize } = readOptions(record);
   if (maxMessageSize === Number.POSITIVE_INFINITY || toKilobytes(maxMessageSize) <= most) return;
   throw new DescriptionError(`MaxMessageSizeInKilobytes must be at most ${most}`);
+}
+
+function forwardsToItself(record: EntityRecord): boolean {
+  return readOptions(record).forwardTo === pathOf(record.path);
 }
 
 export function toKilobytes(octets: number): number {

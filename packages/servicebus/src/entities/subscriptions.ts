@@ -27,6 +27,10 @@ export class Subscriptions {
     return this.#byPath.keys();
   }
 
+  get(path: string): Subscription | undefined {
+    return this.#byPath.get(path);
+  }
+
   /** Adds or replaces a subscription. Must be called again after the subscription's rules have changed. */
   set(path: string, subscription: Subscription): void {
     this.#byPath.set(path, subscription);
@@ -74,7 +78,7 @@ export class Subscriptions {
 }
 
 /** Undefined if the rule does not match. */
-export function evaluate(rule: Rule, message: Message): MatchedRule | undefined {
+function evaluate(rule: Rule, message: Message): MatchedRule | undefined {
   try {
     return rule.matches(message) ? rule : undefined;
   } catch (filterError) {

@@ -6,6 +6,7 @@ import type { NewMessage } from "../nats/batches.ts";
 import { marked } from "../nats/marks.ts";
 import type { Store } from "../nats/store.ts";
 import { EntityTarget, type Route, UNLIMITED_ROUTE } from "../queue/target.ts";
+import type { MatchedRule } from "./subscription.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 
 type Settings = { readonly options: EntityOptions };
@@ -16,6 +17,16 @@ export class Topic extends EntityTarget<Settings> {
   constructor(name: string, token: string, settings: Settings, subscriptions: Subscriptions, store: Store) {
     super(name, token, settings, store);
     this.#subscriptions = subscriptions;
+  }
+
+  /** Plans the copies as a send does, and stores none. The function returns those of a subscription, by its path. */
+  rehearse(message: Message): (path: string) => { rules: readonly MatchedRule[]; copies: readonly NewMessage[] } {
+    const matches = this.#subscriptions.match(message);
+    return (path) => {
+      const subscription = this.#subscriptions.get(path);
+      const rules = (subscription && matches.get(subscription)) ?? [];
+      return { rules, copies: subscription?.copies(message, rules, UNLIMITED_ROUTE) ?? [] };
+    };
   }
 
   copies(message: Message, route: Route = UNLIMITED_ROUTE): readonly NewMessage[] {

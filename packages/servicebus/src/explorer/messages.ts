@@ -32,6 +32,7 @@ import { applyEdit } from "./edit.ts";
 
 const CHANGED = "a receiver or another move has changed them meanwhile";
 const LOCKED = "a receiver has locked them";
+const NOT_SCHEDULED = "they have become due or were cancelled meanwhile";
 const BATCH_MESSAGES = 200;
 /** A batch is stored within this time after it was read, or never. */
 const BATCH_TIMEOUT_MS = 20_000;
@@ -74,7 +75,11 @@ export class EntityExplorer implements QueueExplorer {
   async move(selection: MessageSelection, target: MoveTarget, options: MoveOptions = {}): Promise<MoveProgress> {
     checkLoopingMove(selection);
     const { queue } = this.#node;
-    if (queue === undefined) throw new ExplorerError("invalid", "a topic holds no messages: name a subscription");
+    if (queue === undefined && target.kind !== "discard")
+      throw new ExplorerError(
+        "invalid",
+        "a topic holds only scheduled messages, which cannot be moved: name a subscription",
+      );
     if (target.kind === "exchange")
       throw new ExplorerError("invalid", "a Service Bus message can move only to a queue, topic or subscription");
     if (target.kind === "queue" && (await this.#entities.read(this.#resolve(target.name))) === undefined)
@@ -90,9 +95,10 @@ export class EntityExplorer implements QueueExplorer {
       const edited = edit ? editing(() => applyEdit(message, browsed.properties, edit)) : message;
       return this.#copiesOf(edited, browsed, target);
     };
-    if (selection.looping === true) return await this.#moveLooping(queue, selection, plan, tally);
-    // A receiver that repairs dead letters would process a moved one twice.
-    const sparesLocked = queue.deadLetters === undefined && target.kind !== "discard";
+    if (selection.looping === true)
+      return queue === undefined ? tally.finish() : await this.#moveLooping(queue, selection, plan, tally);
+    // A message that a receiver is working on would be processed twice.
+    const sparesLocked = target.kind !== "discard";
     const first = firstOf(selection);
     const last = await this.#count(plan, first, selection.count ?? selection.sequences?.size, tally);
     tally.phase = "moving";
@@ -101,7 +107,8 @@ export class EntityExplorer implements QueueExplorer {
       for await (const batch of this.#batches(first, last)) {
         await this.#store.catchUp();
         if (!tally.proceed()) break;
-        await this.#transfer(queue, batch, plan, tally, { sparesLocked });
+        if (queue === undefined) await this.#cancel(batch.filter(plan), tally);
+        else await this.#transfer(queue, batch, plan, tally, { sparesLocked });
       }
     } catch (error) {
       throw tally.failure(error);
@@ -204,7 +211,7 @@ export class EntityExplorer implements QueueExplorer {
       const copies = plan(entry);
       return typeof copies === "object" ? { ...entry, copies } : [];
     });
-    const locked = sparesLocked ? await queue.lockedAmong(selected.map(({ stored }) => stored.sequence)) : undefined;
+    const locked = sparesLocked ? await this.#lockedAmong(queue, selected) : undefined;
     const steps = selected.filter(({ stored }) => locked?.has(stored.sequence) !== true);
     for (let left = selected.length - steps.length; left > 0; left--) tally.skipCounted(LOCKED);
     tally.passed += batch.length - selected.length;
@@ -220,6 +227,25 @@ export class EntityExplorer implements QueueExplorer {
       batch.filter(({ record }) => record?.state === "moved"),
     );
     await store(steps);
+  }
+
+  /** The holder of a session has locked all of its messages. */
+  async #lockedAmong(queue: Queue, entries: readonly Entry[]): Promise<ReadonlySet<number>> {
+    const { sessions } = this.#node;
+    if (sessions === undefined) return await queue.lockedAmong(entries.map(({ stored }) => stored.sequence));
+    const held = new Set((await sessions.describe()).flatMap(({ id, isLocked }) => (isLocked ? id.toLowerCase() : [])));
+    const locked = entries.filter((entry) => held.has(messageOf(entry).properties?.groupId?.toLowerCase() ?? ""));
+    return new Set(locked.map(({ stored }) => stored.sequence));
+  }
+
+  /** Deletes scheduled messages of a topic. One that is gone has become due, or was cancelled by its sender. */
+  async #cancel(entries: readonly Entry[], tally: MoveTally): Promise<void> {
+    const cancel = async ({ stored }: Entry): Promise<void> => {
+      if ((await this.#store.remove(stored.sequence)).count === 0) return tally.skipCounted(NOT_SCHEDULED);
+      tally.moved++;
+      this.#store.discarded(stored.subject, { reason: "removed", message: readMessage(stored.payload) });
+    };
+    await Promise.all(entries.map(cancel));
   }
 
   /**

@@ -3,6 +3,7 @@
  * `reason`.
  */
 import { isRefusal, type Refusal } from "@amqp/core/ports";
+import type { Overflow } from "../../actions/overflow.ts";
 import { REASONS } from "../../rabbitmq-plugins.ts";
 
 export interface Answer {
@@ -82,6 +83,17 @@ export function unlessRefused<T>(answer: T | Refusal): T {
 /** Adds the number of messages that a change has removed. RabbitMQ's clients expect no body, so it is a header. */
 export function withDeleted(messages: number, answer: Answer = NO_CONTENT): Answer {
   return { ...answer, headers: { ...answer.headers, "deleted-messages": `${messages}` } };
+}
+
+/** Adds the numbers of messages that lower length limits have deleted, and dead-lettered. */
+export function withOverflows(overflows: readonly Overflow[], answer: Answer = NO_CONTENT): Answer {
+  const sum = (isLettered: boolean): number =>
+    overflows.reduce(
+      (total, { messages, isDeadLettered }) => total + (isDeadLettered === isLettered ? messages : 0),
+      0,
+    );
+  const lettered = sum(true) > 0 && { "dead-lettered-messages": `${sum(true)}` };
+  return withDeleted(sum(false), { ...answer, headers: { ...answer.headers, ...lettered } });
 }
 
 /** The answer to a change that has no result. */

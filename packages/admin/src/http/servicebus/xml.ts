@@ -21,7 +21,8 @@ export function node(
 
 export function writeXml(root: Node): string {
   const document = new DOMImplementation().createDocument(null, "");
-  return new XMLSerializer().serializeToString(toElement(root, document));
+  // A parser would read a literal carriage return as a line feed (XML 1.0, 2.11).
+  return new XMLSerializer().serializeToString(toElement(root, document)).replaceAll("\r", "&#13;");
 }
 
 /** XML has no way to write the other characters. */

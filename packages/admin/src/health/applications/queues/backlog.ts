@@ -8,6 +8,9 @@ import { Growth } from "./growth.ts";
 import type { Reading, Symptom } from "./reading.ts";
 import { Stalls } from "./stalls.ts";
 
+const STUCK_RECEIVER_REMEDY =
+  "restart that client or close its connection; its messages return when their locks expire. For long jobs, give this warning a longer period";
+
 export class Backlog {
   /** The likeliest cause first. */
   findings: readonly Finding[] = [];
@@ -62,6 +65,12 @@ export class Backlog {
     const labels = { ...this.#labels, ...(client !== undefined && { client }) };
     const connection = open && { vhost: this.#labels.vhost ?? "/", peer: open.peer };
     const sentence = `${text.endsWith(".") ? "The " : ""}${nameOf(this.#labels)} ${text}`;
-    return { ...trouble(kind, sentence, labels), ...details, connection };
+    const holdsLocks = kind === "consumers-stuck" && this.#labels.entity !== undefined;
+    return {
+      ...trouble(kind, sentence, labels),
+      ...(holdsLocks && { remedy: STUCK_RECEIVER_REMEDY }),
+      ...details,
+      connection,
+    };
   }
 }

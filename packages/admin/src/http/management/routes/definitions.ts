@@ -16,7 +16,7 @@ import { oneOf, table } from "../../../input/fields.ts";
 import { NOT_FOR_TOKENS } from "../../../outlets/outlets.ts";
 import { runsShovels } from "../../../shovels/store.ts";
 import { ADMIN } from "../access.ts";
-import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok, withDeleted } from "../answer.ts";
+import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok, withOverflows } from "../answer.ts";
 import type { Body } from "../body.ts";
 import { unlessDeleted } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
@@ -146,10 +146,7 @@ async function readDefinitions(request: Request & { readonly body: Body }, api: 
     "import-replaced": `${counts.replaced}`,
     ...toHeader("import-notes", notes),
   };
-  return withDeleted(
-    overflows.reduce((sum, { messages }) => sum + messages, 0),
-    { ...NO_CONTENT, headers },
-  );
+  return withOverflows(overflows, { ...NO_CONTENT, headers });
 }
 
 function toHeader(name: string, notes: readonly string[]): Readonly<Record<string, string>> {

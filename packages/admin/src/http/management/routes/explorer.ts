@@ -4,6 +4,7 @@
  */
 import {
   type BrowsedMessage,
+  countSelected,
   groupDeadLetters,
   type MessageSelection,
   type MoveTarget,
@@ -40,6 +41,7 @@ const Selection = only({
   state: v.optional(oneOf("active", "scheduled", "deferred")),
   count: v.optional(integer(1)),
 });
+const SelectionQuery = only({ ...Selection.entries, sequences: v.optional(v.pipe(text, commaSeparated, sequences)) });
 const Target = v.object(v.entriesFromList(["to_queue", "to_exchange", "routing_key"], v.optional(text)));
 const Move = only({ ...Selection.entries, ...Target.entries });
 const AUDITED = { audit: ["sequence", ...Object.keys(Move.entries)], auditsResult: true };
@@ -63,9 +65,8 @@ export function explorerRoutes<Path extends QueuePath>(
       summary: "Reads the selected messages, starting at `offset`, without removing them",
       returns: shown.listOf(shown.Message),
       options: only({
-        ...Selection.entries,
+        ...SelectionQuery.entries,
         ...PayloadFormat.entries,
-        sequences: v.optional(v.pipe(text, commaSeparated, sequences)),
         count: v.optional(integer(1, 500), 20),
         decode: v.optional(flag, false),
         offset: v.optional(integer(0), 0),
@@ -88,6 +89,17 @@ export function explorerRoutes<Path extends QueuePath>(
           onProgress: (scanned, found) => request.progress({ scanned, found: found.map(toItem) }),
         });
         return ok(page.map(toItem));
+      },
+    }),
+    route(`GET ${path}/count`, access, {
+      summary: "Counts the selected messages among the first 10,000 (`limit`)",
+      returns: shown.SelectionCount,
+      options: only({ ...SelectionQuery.entries, ...ScanLimit.entries }),
+      run: async (request, api) => {
+        const { limit, ...selected } = request.options;
+        const explorer = await open(request, api);
+        const { isComplete, ...found } = await countSelected(explorer, toSelection(selected), limit, request.signal);
+        return ok({ ...found, complete: isComplete } satisfies shown.SelectionCount);
       },
     }),
     route(`GET ${path}/dead-letters`, access, {

@@ -101,12 +101,19 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
         .samples(entity.name)
         .map(({ time, ready, unacked, rates }) => ({ time, active: ready, dead_letters: unacked, ...rates }));
       const receivers = await listReceivers(api.broker, uses.byPath.get(entity.name));
-      return ok({ ...entity, subscriptions, receiver_details: receivers, history } satisfies shown.EntityDetails);
+      const instance = await explorer.createdAt(request.entity);
+      return ok({
+        ...entity,
+        instance,
+        subscriptions,
+        receiver_details: receivers,
+        history,
+      } satisfies shown.EntityDetails);
     },
   }),
   route("PUT servicebus/:entity", SERVICE_BUS_ADMIN, {
     summary:
-      "Creates an entity, or without `kind` changes the given `properties` of an existing one. A new subscription takes a `filter`",
+      "Creates an entity, or without `kind` changes the given `properties` of an existing one; null resets a property. A new subscription takes a `filter`",
     body: only({
       kind: v.nullish(oneOf("queue", "topic", "subscription")),
       properties: optionalTable,
@@ -114,18 +121,28 @@ export const SERVICE_BUS_ROUTES: readonly Route[] = [
     }),
     audit: ["kind", "filter"],
     run: async ({ entity, signal, body: { kind, properties, filter } }, api) => {
-      const given = Object.fromEntries(Object.entries(properties).map(([name, value]) => [name, String(value)]));
+      const withGiven = (stored: object): Record<string, string> =>
+        Object.fromEntries(
+          Object.entries({ ...stored, ...properties }).flatMap(([name, value]) =>
+            value === null ? [] : [[name, String(value)]],
+          ),
+        );
       const entities = open(api, signal);
       const present = await entities.get(editable(entity));
       const known = [...ENTITY_PROPERTIES, ...Object.keys(present?.properties ?? {})];
-      parse(only(v.entriesFromList(known, v.optional(text))), given);
+      parse(only(v.entriesFromList(known, v.optional(v.unknown()))), properties);
       const isNew = present === undefined || kind !== undefined;
       const newKind = kind ?? (splitSubscription(entity) ? "subscription" : "queue");
       if (filter !== undefined && !(isNew && newKind === "subscription"))
         throw badRequest("only a new subscription takes a filter: set a rule instead");
       if (isNew)
-        await entities.create(newKind, entity, given, filter === undefined ? undefined : toRule("$Default", filter));
-      else await entities.update(entity, (current) => ({ ...current, ...given }));
+        await entities.create(
+          newKind,
+          entity,
+          withGiven({}),
+          filter === undefined ? undefined : toRule("$Default", filter),
+        );
+      else await entities.update(entity, withGiven);
       return stored(isNew);
     },
   }),

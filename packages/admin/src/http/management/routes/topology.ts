@@ -37,8 +37,10 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   route("GET queues/:vhost?", MEMBER, { options: ListOptions, returns: listed(shown.Queue), run: listQueues }),
   route("GET queues/:vhost/:queue", MEMBER, {
     returns: shown.QueueDetails,
-    run: async ({ session, vhost, queue, query }, { sampler }) =>
-      ok(toItem(await showQueue(session, sampler, vhost, queue, query), query)),
+    run: async ({ session, management, vhost, queue, query }, { sampler }) => {
+      const item = await showQueue(session, sampler, vhost, queue, query);
+      return ok(toItem({ ...item, instance: management.inspector.idOf("queue", queue) }, query));
+    },
   }),
   route("PUT queues/:vhost/:queue", userWith({ queue: "configure" }), {
     body: Queue,
@@ -71,7 +73,10 @@ export const TOPOLOGY_ROUTES: readonly Route[] = [
   list("GET exchanges/:vhost?", MEMBER, ({ session, vhost }) => listExchanges(session, vhost), shown.Exchange),
   route("GET exchanges/:vhost/:exchange", MEMBER, {
     returns: shown.Exchange,
-    run: async ({ session, vhost, exchange, query }) => ok(toItem(await showExchange(session, vhost, exchange), query)),
+    run: async ({ session, management, vhost, exchange, query }) => {
+      const item = await showExchange(session, vhost, exchange);
+      return ok(toItem({ ...item, instance: management.inspector.idOf("exchange", exchange) }, query));
+    },
   }),
   route("PUT exchanges/:vhost/:exchange", userWith({ exchange: "configure" }), {
     body: Exchange,
