@@ -74,7 +74,8 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET,PUT,DELETE policies/*/*  GET global-parameters  GET global-parameters/*
     GET parameters  GET parameters/*  GET parameters/*/*  GET,PUT,DELETE parameters/*/*/*
     GET mutes  GET mutes/*  PUT,DELETE mutes/*/*/*/*
-    GET shovels  GET shovels/*  GET,DELETE shovels/vhost/*/*  DELETE shovels/vhost/*/*/restart`),
+    GET shovels  GET shovels/*  GET,DELETE shovels/vhost/*/*  DELETE shovels/vhost/*/*/restart
+    PUT shovels/*/*/pause  PUT shovels/*/*/resume`),
   "the tag monitoring": routes(`
     GET nodes  GET nodes/*  GET nodes/*/memory  GET nodes/*/memory/relative
     GET storage  GET status  GET hints  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),

@@ -87,6 +87,12 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
   await check("GET exchanges/{vhost}/{exchange}/nats", { exchange: "later" });
   await check("DELETE outlets/{vhost}/{name}", { name: "audit" });
 
+  const value = { "src-uri": "amqp://", "src-queue": "in", "dest-uri": "amqp://", "dest-queue": "out" };
+  const shovel = { component: "shovel", name: "paused" };
+  await check("PUT parameters/{component}/{vhost}/{name}", shovel, { value });
+  for (const action of ["pause", "resume"]) await check(`PUT shovels/{vhost}/{name}/${action}`, shovel);
+  await check("DELETE parameters/{component}/{vhost}/{name}", shovel);
+
   const lists = [
     "discard-groups",
     "discard-groups/{vhost}",

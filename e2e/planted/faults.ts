@@ -4,6 +4,7 @@ import { CLUSTER_FAULTS } from "./clusters.ts";
 import type { Fault, Faults } from "./fault.ts";
 import { OPERATOR_FAULTS } from "./operators.ts";
 import { REPAIRED_FAULTS } from "./repairs.ts";
+import { SHOVEL_FAULTS } from "./shovels.ts";
 import { SYNC_FAULTS } from "./syncing.ts";
 
 export const ROOT: URL = new URL("../../", import.meta.url);
@@ -13,6 +14,7 @@ export const FAULTS: Faults = {
   ...SYNC_FAULTS,
   ...CLUSTER_FAULTS,
   ...OPERATOR_FAULTS,
+  ...SHOVEL_FAULTS,
   ...REPAIRED_FAULTS,
 };
 

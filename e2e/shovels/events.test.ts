@@ -90,7 +90,12 @@ describe("events from NATS", () => {
     const own = Object.fromEntries(numbered("h", 40).map((text) => [text.replace(" ", "-"), text]));
     nats.publish("tenants", "1", { headers: toHeaders({ ...own, "tenant-id": "acme", CC: "other", "x-delay": "9" }) });
     const { properties } = await until(() => received[0] ?? false);
-    expect(properties.headers).toEqual({ ...own, "tenant-id": "acme", "x-nats-seen": expect.any(String) });
+    expect(properties.headers).toEqual({
+      ...own,
+      "tenant-id": "acme",
+      "x-nats-seen": expect.any(String),
+      "x-nats-subject": "tenants",
+    });
   });
 
   it("that can never be stored are counted and reported, and block no other", async () => {
@@ -108,7 +113,7 @@ describe("events from NATS", () => {
     ["many", 66_000, 0, 65_536],
     ["large", 140, 2 ** 19, 128],
   ] as const)("wait for a blocked destination in bounded memory (%s)", async ([name, count, bytes, kept]) => {
-    await define(http(), name, subjectToExchange(name, "missing"));
+    await define(http(), name, subjectToExchange(name, "missing"), "blocked");
     for (let sent = 0; sent < count; sent++) {
       nats.publish(name, Buffer.alloc(bytes));
       // The gateways share this process, and must get their turns.
@@ -228,6 +233,15 @@ describe("an event never returns", () => {
     }
     const expected = ["amqp", "derived", ...numbered("step", 7)];
     expect(await settle("placed", [amqpSide, natsSide])).toEqual([expected, expected]);
+    // Five events began in AMQP. Four steps and four marks began in NATS.
+    await expect.poll(stateOf(http(), "placed-in")).toMatchObject({ echoes: 5 });
+    await expect.poll(stateOf(http(), "placed-out")).toMatchObject({ echoes: 8 });
+    const { out } = await runCommand(["shovel", "list"], { NATS_URL: gateway(0).natsUrl });
+    expect(out).toMatch(/placed-in +running +8 +0 +echoes: 5\n/);
+    expect([await warningOf("placed-in")(), await http().get("discards?exchange=Shop:Placed")]).toEqual([
+      undefined,
+      [],
+    ]);
   });
 
   it("through a circle of four", async () => {

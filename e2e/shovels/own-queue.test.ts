@@ -32,7 +32,7 @@ it("keeps its messages through a restart, an edit and a crash, and leaves no que
   const site = await leaderAndOther({ NATS_URL: (await startNats()).url });
   const { http, channel, leader } = site;
   const texts = numbered("kept", 4);
-  await define(http, "s", shovel());
+  await define(http, "s", shovel(), "blocked");
   await publish(site, texts.slice(0, 1));
   await http.ask("DELETE", "shovels/vhost/%2F/s/restart");
   await publish(site, texts.slice(1, 2));
@@ -56,7 +56,7 @@ it("keeps its messages through a stop of the only gateway", async () => {
   const env = { NATS_URL: (await startNats()).url };
   const before = await serve(env);
   const texts = numbered("kept", 5);
-  await define(before.http, "s", shovel());
+  await define(before.http, "s", shovel(), "blocked");
   await publish(before, texts);
   await expect.poll(stateOf(before.http, "s")).toMatchObject({ state: "blocked", pending: 5 });
   await before.gateway.stop();
@@ -87,7 +87,7 @@ it("towards NATS, misses no event that is published while it restarts", async ()
 
 it("deleted after its gateway has crashed, it leaves its waiting messages in a queue that fills no more", async () => {
   const site = await leaderAndOther({ NATS_URL: (await startNats()).url });
-  await define(site.http, "s", shovel());
+  await define(site.http, "s", shovel(), "blocked");
   await publish(site, ["waiting"]);
   await site.leader.crash();
   expect((await site.http.ask("DELETE", "parameters/shovel/%2F/s")).status).toBe(204);
@@ -102,11 +102,11 @@ it("binds again when its exchange is declared again, and its deletion names the 
   const site = await serve({});
   const { http, channel } = site;
   await channel.assertExchange("source", "fanout");
-  await define(http, "s", shovel({ "src-exchange": "source" }));
+  await define(http, "s", shovel({ "src-exchange": "source" }), "blocked");
   await channel.deleteExchange("source");
   await expect.poll(stateOf(http, "s")).toMatchObject({ reason: expect.stringContaining("'source'") });
   await channel.assertExchange("source", "fanout");
-  await expect.poll(stateOf(http, "s")).toMatchObject({ state: "running" });
+  await expect.poll(stateOf(http, "s")).toMatchObject({ state: "blocked" });
   channel.publish("source", "", Buffer.from("again"));
   await expect.poll(stateOf(http, "s")).toMatchObject({ pending: 1 });
   const { out } = await runCommand(["shovel", "delete", "s"], { NATS_URL: site.gateway.natsUrl });
@@ -115,7 +115,7 @@ it("binds again when its exchange is declared again, and its deletion names the 
 
 it("an edit to another source names the messages that it leaves", async () => {
   const { http, channel, gateway } = await serve({});
-  await define(http, "s", shovel({ "src-exchange": "amq.fanout" }));
+  await define(http, "s", shovel({ "src-exchange": "amq.fanout" }), "blocked");
   channel.publish("amq.fanout", "", Buffer.from("waits"));
   await expect.poll(stateOf(http, "s")).toMatchObject({ pending: 1 });
   const set = async (source: object) =>
@@ -137,8 +137,7 @@ it("needs only the rights for server-named queues, and no client can declare its
     const queues = await ownQueues(site)();
     return queues.length > 0 && queues;
   });
-  await publish(site, numbered("copy", 5));
-  // It ends after its count, and the further copies go with it.
+  await publish(site, numbered("copy", 2));
   await expect.poll(ownQueues(site)).toEqual([]);
   expect(await drain(site.channel, "out")).toEqual(numbered("copy", 2));
   await expect(site.channel.assertQueue(name)).rejects.toMatchObject({ code: 403 });

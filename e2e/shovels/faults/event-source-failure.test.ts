@@ -1,6 +1,7 @@
 // Event shovels lose nothing silently when a machine fails, or when NATS denies a subject.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
+import { refusalToBoot } from "../../harness/gateways/booted.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
 import { startNats } from "../../harness/nats/server.ts";
@@ -86,4 +87,12 @@ it.for(["App\\Event\\Placed", 'a"b', "größe"])("an event waits while NATS deni
   await define(http, "out", toNats("out", "billing.>", { ...EVENTS, "src-exchange": "amq.topic" }));
   channel.publish("amq.topic", key, Buffer.from("kept"));
   await expect.poll(stateOf(http, "out")).toMatchObject({ state: "blocked", forwarded: 0, pending: 1 });
+});
+
+it("a start without the RabbitMQ profile refuses, and names the shovel for events that would stop", async () => {
+  const env = { NATS_URL: (await startNats()).url };
+  const { http, gateway } = await serve(env);
+  await define(http, "shop", fromNats("shop.>", "shop", EVENTS));
+  await gateway.stop();
+  expect(await refusalToBoot({ env: { ...env, AMQP_PROFILE: "hip" } })).toContain("shovel 'shop' needs AMQP_PROFILE");
 });

@@ -10,6 +10,7 @@ export { type Detail, type QueueCounts, type Report, report, type VirtualHostCou
 export { CA_PATH, type OpsConfig, type SignOn } from "./http/options.ts";
 export {
   describeEnds,
+  findLossyShovels,
   findShovel,
   NEEDS_OWN_USERS,
   NEEDS_PROFILE,

@@ -41,5 +41,6 @@ it.for(Object.entries(SHOVELS))("a deleted %s does not bring back its deleted qu
   deleted.resolve();
 
   await expect.poll(() => stop).toHaveResolved();
-  expect(await http.get("queues")).toEqual([]);
+  // The own queue of a shovel from an exchange goes with the next sweep.
+  await expect.poll(() => http.get("queues")).toEqual([]);
 });

@@ -22,7 +22,7 @@ it.for(["before", "after"])("cancels a consumer whose subscription completes %s 
 it.for([
   [["ack", "ack"], [0, 1], /^stored/],
   [["nack", "ack"], [1], /rejected a message/],
-  [["ack", "return"], [], /queue does not exist/],
+  [["ack", "return"], [0], /queue does not exist/],
 ] as const)("after a remote broker's answers %j, acknowledges %j", async ([answers, acknowledged, expected]) => {
   const confirms: ((error: Error | null) => void)[] = [];
   const connection = { serverProperties: {}, sendMethod: vi.fn(), sendContent: vi.fn(), channels: [] };
@@ -31,14 +31,14 @@ it.for([
     connection,
     pushConfirmCallback: confirms.push.bind(confirms),
   });
-  const message = { exchange: "", routingKey: "q", mandatory: true, properties: Buffer.of(0, 0), body: Buffer.of() };
+  const message = { exchange: "", routingKey: "q", mandatory: true, properties: Buffer.of(0, 0), body: Buffer.of(0) };
   const stored = vi.fn();
   const storing = new RemoteEndpoint(fake({}), fake(channel), vi.fn(), /* isSole */ false).store(
-    [message, message],
+    [message, { ...message, body: Buffer.of(1) }],
     stored,
   );
-  for (const answer of answers) {
-    channel.emit(answer);
+  for (const [index, answer] of answers.entries()) {
+    channel.emit(answer, { fields: message, content: Buffer.of(index) });
     confirms.shift()?.(answer === "nack" ? new Error(answer) : null);
   }
   expect(await storing.then(() => "stored", String)).toMatch(expected);

@@ -26,6 +26,12 @@ it.each([
   [{ ...FROM_NATS, "dest-exchange": undefined }, "dest-queue or dest-exchange is missing"],
   [{ ...FROM_NATS, "dest-queue": "q" }, "are both set"],
   [{ ...FROM_NATS, "src-subject": "amqp.>" }, "src-subject cannot begin with amqp"],
+  [{ ...FROM_NATS, "src-subject": ">" }, "cannot begin with a wildcard, unless the shovel has src-stream"],
+  [{ ...FROM_NATS, "src-subject": "*.paid" }, "cannot begin with a wildcard"],
+  [{ ...FROM_NATS, "src-subject": "$KV.*.users" }, "cannot begin with $KV"],
+  [{ ...FROM_NATS, "src-subject": "_INBOX.*" }, "cannot begin with _"],
+  [{ ...FROM_NATS, "src-subject": "shop.>.paid" }, "must be a NATS subject"],
+  [{ ...FROM_NATS, "src-subject": "shop.e*" }, "must be a NATS subject"],
   [{ ...FROM_NATS, "dest-uri": "amqp://other" }, "the AMQP end of an event is on this broker"],
   [{ ...FROM_NATS, "reply-queue": "r" }, '"reply-queue" is not a key of a shovel for events from NATS'],
   [{ ...FROM_NATS, "src-prefetch-count": 1 }, "is not a key"],
@@ -36,6 +42,8 @@ it.each([
   [{ ...TO_NATS, "src-exchange": "" }, "cannot be the default exchange"],
   [{ ...TO_NATS, "src-exchange-key": "#" }, "src-exchange-key needs src-exchange"],
   [{ ...TO_NATS, "dest-subject": "$JS.API.>" }, "dest-subject cannot begin with $JS"],
+  [{ ...TO_NATS, "dest-subject": "shop.*.paid" }, "without wildcards"],
+  [{ ...TO_NATS, "ack-mode": "on-confirm" }, 'ack-mode must be "no-ack"'],
   [{ ...TO_NATS, "call-timeout": 1 }, '"call-timeout" is not a key of a shovel for events to NATS'],
 ])("refuses %j", (value, reason) => {
   expect(() => parseEvents(value)).toThrow(reason);
@@ -54,14 +62,12 @@ async function addedId(sequence: number): Promise<string | undefined> {
     body: Buffer.of(),
   } as const;
   const source = {
-    management: { settings: undefined, sync: async () => undefined, exchanges: () => [] },
     checkMessage: () => undefined,
-    ensureQueue: async () => 0,
     subscribe: async (_queue: string, _prefetch: number, receiver: DeliveryReceiver) =>
       receiver.deliver(fake(stored), vi.fn(), vi.fn()),
   };
   const messages: RelayedMessage[] = [];
-  await route.prepareSource(fake(source), fake({ deliver: (message: RelayedMessage) => void messages.push(message) }));
+  await route.consume(fake(source), fake({ deliver: (message: RelayedMessage) => void messages.push(message) }));
   return decodeProperties(messages[0]?.properties ?? NO_PROPERTIES).messageId;
 }
 

@@ -26,7 +26,8 @@ function start({ refused = [], total = 3, isAtRisk = false, ...ends }: Plan) {
   };
   const pump = new Pump({
     openSource: async () => ({ ...unused, isAtRisk, requeueCopy: note("copy"), close: note("close") }),
-    prepareSource: async (_, { deliver }) => {
+    prepareSource: async () => undefined,
+    consume: async (_, { deliver }) => {
       for (const routingKey of "abc")
         deliver(
           { exchange: "", routingKey, properties: Buffer.of(), body: Buffer.of() },

@@ -44,6 +44,8 @@ export interface Parameter {
   readonly value: unknown;
   /** When a restart was last requested, in milliseconds since the epoch. */
   readonly restartedAt?: number;
+  /** An operator has paused the shovel. */
+  readonly isPaused?: true;
   /** Why a shovel does not start by itself. It applies until `restartedAt` changes. */
   readonly halted?: { readonly reason: string; readonly restartedAt: number };
 }

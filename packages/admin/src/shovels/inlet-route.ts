@@ -5,11 +5,15 @@ import type { Delivery } from "@amqp/core/ports";
 import { contentOf, type RelayedMessage } from "@amqp/protocols";
 import type { Logger } from "pino";
 import { toPrefetch } from "./definition.ts";
-import type { LocalEndpoint } from "./endpoint.ts";
+import { type LocalEndpoint, requireExchange } from "./endpoint.ts";
 import { joinProperties, readEventProperties } from "./events/properties.ts";
 import { adoptInlet, type Inlet, queueArgumentsIn } from "./inlets.ts";
 import { type PumpRoute, receiveDeliveries, unlessInvalid } from "./pump-route.ts";
 import { stableId } from "./stable-id.ts";
+import { type Routing, ruleFor } from "./unroutable.ts";
+
+/** Its publishers publish to the exchange, as AMQP clients do. */
+const ROUTING: Routing = { hasFixedKey: false, keepsBacklog: false };
 
 interface InletOptions {
   readonly log: Logger;
@@ -37,12 +41,14 @@ export function inletRoute(
   };
   return {
     openSource: openAmqp,
-    prepareSource: async (source, receiver) => {
+    prepareSource: async (source) => {
       await source.ensureQueue(name, queueArgumentsIn(source.management));
       // An inlet without a guard must still forward.
       await adoptInlet(source.management, inlet).catch((err: unknown) =>
         log.warn({ err, vhost, shovel: name }, "an inlet could not be guarded"),
       );
+    },
+    consume: async (source, receiver) => {
       await source.subscribe(
         name,
         toPrefetch(undefined),
@@ -51,9 +57,9 @@ export function inletRoute(
       return Number.POSITIVE_INFINITY;
     },
     openDestination: openAmqp,
-    prepareDestination: async () => undefined,
+    prepareDestination: (destination) => requireExchange(destination, inlet.exchange),
     address: (message, progress, destination) =>
-      unlessInvalid({ ...message, mandatory: false, isForwarded, progress }, destination),
+      unlessInvalid({ ...message, ...ruleFor(inlet.exchange, ROUTING), isForwarded, progress }, destination),
     mayRequeueCopy: false,
   };
 }

@@ -8,6 +8,7 @@ import { type QueueSettings, queueSettings, toQueuePolicy, toQueueSettings, toSt
 import { toName, toWord } from "@amqp/translator";
 import { hasArgument } from "../ports/difference.ts";
 import type { DeathReason, Outcome } from "../ports/message.ts";
+import { shovelSuffixIn } from "../ports/records/shovels.ts";
 import { isPlacementKey } from "./changes.ts";
 import { compilePattern, firstMatch } from "./patterns.ts";
 import type { TtlHistory } from "./ttl-history.ts";
@@ -34,7 +35,10 @@ export function effectiveOfQueue(queue: DeclaredQueue, settings: Policies): Pick
   const candidates = { policies: fitting(settings.policies), operatorPolicies: fitting(settings.operatorPolicies) };
   const matched = match(candidates, name, ["all", "queues", type === "stream" ? "streams" : `${type}_queues`]);
   if (matched === undefined && type !== "quorum") return defined({ policy: declared });
-  const applied = defined({ definition: {}, ...matched, declared });
+  const { expires: _, ...lasting } = matched?.definition ?? {};
+  // A shovel's own queue has no consumer while its shovel waits, and the shovel deletes it once it is empty.
+  const exempt = shovelSuffixIn(toName(name)) === undefined ? undefined : { definition: lasting };
+  const applied = defined({ definition: {}, ...matched, ...exempt, declared });
   return { policy: merge(queue, declared, applied.definition), applied };
 }
 

@@ -317,6 +317,10 @@ export interface QueueConsumers {
    * for known queues. The list may be two seconds old, unless `isFresh`.
    */
   foreignConsumers(isQueue: (consumer: string) => boolean, isFresh: boolean): Promise<readonly ConsumerState[]>;
+  /** The streams of the whole NATS account that store messages on a subject. */
+  streamsOn(subject: string): Promise<readonly string[]>;
+  /** The JetStream domain that answers requests without a prefix, if it has a name. */
+  readonly domain: string | undefined;
   /** The names by which a NATS application finds one of this virtual host's consumers. */
   locate(consumer: string): { readonly stream: string; readonly consumer: string };
 }

@@ -6,6 +6,7 @@ import { type Exchange, type NamespaceRecords, queueSettings, type Topology, toQ
 import { checkKind, type ExchangeKind, type Fault, isRoutedKind, toName } from "@amqp/translator";
 import { type Profile, serves } from "./behaviours.ts";
 import { readArguments } from "./difference.ts";
+import { SHOVEL_COMPONENTS } from "./records/shovels.ts";
 
 export type { Profile };
 
@@ -65,7 +66,7 @@ function findIn(records: NamespaceRecords): string | undefined {
   if (vhosts.length > 0) return `the entry for the created vhost '${vhosts[0]}'`;
   if ((metadata.defaultQueueType ?? "classic") !== "classic") return "the default queue type";
   if (Math.max(metadata.maxConnections ?? -1, metadata.maxQueues ?? -1) >= 0) return "a limit";
-  const shovel = parameters?.find(({ component }) => component === "shovel" || component === "nats-shovel");
+  const shovel = parameters?.find(({ component }) => SHOVEL_COMPONENTS.includes(component));
   if (shovel !== undefined) return `shovel '${shovel.name}'`;
   for (const exchange of records.exchanges())
     if (isRoutedKind(exchange.kind) || declaredKind(exchange) === DELAYED_KIND)

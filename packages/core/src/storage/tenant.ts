@@ -260,6 +260,14 @@ export class TenantJetStream implements JetStream {
     return this.#jetstream.foreignConsumers(isQueue, isFresh);
   }
 
+  streamsOn(subject: string): Promise<readonly string[]> {
+    return this.#jetstream.streamsOn(subject);
+  }
+
+  get domain(): string | undefined {
+    return this.#jetstream.domain;
+  }
+
   locate(name: string): { readonly stream: string; readonly consumer: string } {
     return this.#jetstream.locate(this.#prefix + name);
   }

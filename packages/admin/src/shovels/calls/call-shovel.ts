@@ -113,10 +113,10 @@ export class CallShovel {
   }
 
   async #prepare(amqp: LocalEndpoint): Promise<void> {
-    const { definition, nats } = this.#options;
+    const { definition } = this.#options;
     const { queue, queueArguments } = definition.amqp;
     // The gateway's login may lack the right to ask.
-    const [stream] = await nats.streamsOn(definition.subject).catch(() => []);
+    const [stream] = await amqp.management.inspector.nats.streamsOn(definition.subject).catch(() => []);
     if (stream !== undefined)
       throw new Error(
         `the stream ${stream} stores ${definition.subject}, and would answer each call: use another subject, or "nats-mode": "events"`,

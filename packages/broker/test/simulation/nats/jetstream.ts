@@ -153,6 +153,8 @@ export function jetstreamOf(nats: Nats, link: Link, isBehindLeaf = false): JetSt
     isFull: false,
     mayOpenPull: async () => true,
     foreignConsumers: async () => [],
+    streamsOn: async () => [],
+    domain: undefined,
     locate: (consumer) => ({ stream: "AMQP", consumer }),
     get deadLetterRoom() {
       return deadLetters.room;

@@ -1,5 +1,7 @@
 /** Explains a redelivery loop, and chooses its remedy by how the deliveries came back and by the type of the queue. */
+
 import type { ReturnCause } from "@amqp/broker";
+import { toShellWord } from "../../../util/shell.ts";
 import type { Trouble } from "../../troubles.ts";
 import type { Reading } from "./reading.ts";
 
@@ -69,9 +71,4 @@ function prevention(cause: ReturnCause | undefined, type: "entity" | "quorum" | 
   const reject = "To prevent loops, let the consumer reject such messages without a requeue";
   if (type === "classic") return `${reject}. A classic queue has no delivery limit.`;
   return isCounted ? `${reject}, or give the queue a lower delivery limit.` : `${reject}.`;
-}
-
-/** Clients choose the names, and operators paste the command into a shell. */
-function toShellWord(name: string): string {
-  return /^[\w./:-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
 }

@@ -1,0 +1,181 @@
+// A shovel prepares its source first, and a message leaves the source only when the destination has taken it.
+import { describe, expect, it } from "vitest";
+import { drain } from "../harness/amqplib/drain.ts";
+import { freePort } from "../harness/free-ports.ts";
+import { until } from "../harness/patience.ts";
+import { numbered } from "../nats-apps/routes/site.ts";
+import { define, stateOf } from "./call-fixtures.ts";
+import { HERE, shovelSite } from "./shared-site.ts";
+import { EVENTS } from "./site.ts";
+
+const site = shovelSite();
+const { http, open, put, publish } = site;
+const TEXTS = numbered("message", 21);
+const down = async () => ({ "dest-uri": `amqp://127.0.0.1:${await freePort()}`, "dest-queue": "nowhere" });
+const shovel = (more: object) => ({ "src-uri": HERE, "dest-uri": HERE, "reconnect-delay": 1, ...more });
+const queueOf = (name: string) => () => http().get(`queues/%2F/${name}`);
+const hasTried = ({ state, forwarded, unrouted }: { state: string; forwarded: number; unrouted: number }) =>
+  state === "blocked" || forwarded > 0 || unrouted > 0;
+let names = 0;
+
+/** Declares an exchange, and a queue that is not bound to it, under one new name. */
+async function declare(type = "direct", options = {}) {
+  const [name, channel] = [`n${++names}`, await open()];
+  await channel.assertExchange(name, type, options);
+  await channel.assertQueue(name);
+  return { name, channel };
+}
+
+/** Resolves to the keys of a source that has TEXTS under the key `own`. */
+async function filled(kind: "queue" | "stream") {
+  const { name, channel } = await declare("fanout");
+  if (kind === "queue") {
+    await channel.bindQueue(name, name, "");
+    await publish(name, "own", TEXTS);
+    return { "src-queue": name };
+  }
+  await (await site.streams()).add({ name, subjects: [`${name}.>`], retention: "workqueue" });
+  for (const text of TEXTS) await site.client().publish(`${name}.own`, text);
+  const stream = { "src-stream": name, "src-consumer": "c", "src-subject": `${name}.>` };
+  return { ...EVENTS, "src-protocol": "nats", "src-uri": undefined, ...stream };
+}
+
+describe("while its destination is down", () => {
+  /** Resolves to a blocked shovel from an exchange, whose own queue has 100 messages. */
+  async function withBacklog() {
+    const { name, channel } = await declare("fanout");
+    await define(http(), name, shovel({ "src-exchange": name, ...(await down()) }), "blocked");
+    const texts = numbered("kept", 100);
+    await publish(name, "", texts);
+    await expect.poll(stateOf(http(), name)).toMatchObject({ state: "blocked", pending: 100 });
+    const [{ destination: own }] = await http().get(`exchanges/%2F/${name}/bindings/source`);
+    return { name, channel, texts, own };
+  }
+
+  it.for([
+    ["queue-length", 100],
+    [2, 2],
+  ] as const)("a shovel collects a backlog, and its end after %s deletes none of it", async ([after, count]) => {
+    const { name, channel, texts, own } = await withBacklog();
+    await put(name, shovel({ "src-exchange": name, "dest-queue": name, "src-delete-after": after }));
+    await expect.poll(() => http().get(`exchanges/%2F/${name}/bindings/source`)).toEqual([]);
+    // The unbinding and the deletion of the queue are two steps of one sweep, which the next shovel waits for.
+    await define(http(), "next", shovel({ "src-queue": "unused", "dest-queue": name }));
+    const { status, body: rest } = await http().ask("GET", `queues/%2F/${own}/peek?count=100`);
+    if (count < 100) expect(status, "the queue with the other messages").toBe(200);
+    const left = count < 100 ? rest.map(({ payload }: { payload: string }) => payload) : [];
+    expect([await drain(channel, name), left]).toEqual([texts.slice(0, count), texts.slice(count)]);
+  });
+
+  it("an edit binds the shovel's queue to its new exchange, and an expiry does not delete that queue", async () => {
+    const { name, own } = await withBacklog();
+    const { name: other, channel } = await declare("fanout");
+    await put(name, shovel({ "src-exchange": other, ...(await down()) }));
+    await expect.poll(() => http().get(`exchanges/%2F/${name}/bindings/source`)).toEqual([]);
+    await publish(other, "", ["later"]);
+    await http().ask("DELETE", `parameters/shovel/%2F/${name}`);
+    const definition = { expires: 100, "max-length": 200 };
+    await http().ask("PUT", "policies/%2F/later", {
+      pattern: `^${other}$`,
+      definition: { expires: 1_500 },
+      priority: 1,
+    });
+    await http().ask("PUT", "policies/%2F/idle", { pattern: "^amq\\.gen-", definition });
+    await until(async () => (await http().ask("GET", `queues/%2F/${other}`)).status === 404);
+    const { body: queue } = await http().ask("GET", `queues/%2F/${own}`);
+    expect(queue, "the queue with the waiting messages").toMatchObject({
+      messages: 101,
+      effective_policy_definition: { "max-length": 200 },
+    });
+    for (const policy of ["idle", "later"]) await http().ask("DELETE", `policies/%2F/${policy}`);
+    expect(await drain(channel, own)).toHaveLength(101);
+  });
+
+  it.for(["down", "a missing exchange", "a missing exchange of another broker"])(
+    "a shovel takes nothing from a queue for a destination that is %s",
+    async (kind) => {
+      const source = await filled("queue");
+      const missing = { "dest-exchange": "missing", ...(kind.endsWith("broker") && { "dest-uri": site.far() }) };
+      await define(http(), "s", shovel({ ...source, ...(kind === "down" ? await down() : missing) }), "blocked");
+      expect(await queueOf(`${source["src-queue"]}`)()).toMatchObject({ messages_ready: 21, consumers: 0 });
+    },
+  );
+});
+
+it("a shovel binds its src-queue again when its exchange is declared again", async () => {
+  const { name, channel } = await declare("fanout");
+  const toNats = { "dest-protocol": "nats", "dest-subject": name, "dest-uri": undefined };
+  await define(http(), name, shovel({ ...EVENTS, "src-exchange": name, "src-queue": name, ...toNats }));
+  await channel.deleteExchange(name);
+  await channel.assertExchange(name, "fanout");
+  await expect.poll(() => http().get(`exchanges/%2F/${name}/bindings/source`)).toHaveLength(1);
+});
+
+describe("a message that no queue takes", () => {
+  it.for([
+    ["queue", "here", "typo", /routes the key 'typo' to no queue/],
+    ["queue", "far", "typo", /routes the key 'typo' to no queue/],
+    ["stream", "here", "typo", /routes the key 'typo' to no queue/],
+    ["queue", "here", undefined, /leads to no queue/],
+    ["stream", "here", undefined, /leads to no queue/],
+  ] as const)("waits in a %s for an exchange %s with the fixed key %s", async ([kind, where, key, reason]) => {
+    const { name, channel } = await declare();
+    if (key !== undefined) await channel.bindQueue(name, name, "right");
+    const destination = { "dest-uri": where === "far" ? site.far() : HERE, "dest-exchange": name };
+    await put(name, shovel({ ...(await filled(kind)), ...destination, "dest-exchange-key": key }));
+    await expect.poll(stateOf(http(), name)).toSatisfy(hasTried);
+    expect(await stateOf(http(), name)()).toMatchObject({ forwarded: 0, reason: expect.stringMatching(reason) });
+    await channel.bindQueue(name, name, key ?? "own");
+    await expect.poll(stateOf(http(), name)).toMatchObject({ state: "running", forwarded: 21 });
+    expect(await drain(channel, name)).toEqual(TEXTS);
+  });
+
+  it("waits for its queue in the default exchange of another virtual host", async () => {
+    const { name } = await declare();
+    await http().ask("PUT", "vhosts/other", {});
+    await publish("", name, TEXTS);
+    await put(name, shovel({ "src-queue": name, "dest-uri": "amqp:///other" }));
+    await expect.poll(stateOf(http(), name)).toSatisfy(hasTried);
+    expect(await stateOf(http(), name)()).toMatchObject({ state: "blocked", forwarded: 0 });
+    await http().ask("PUT", `queues/other/${name}`, {});
+    await expect.poll(stateOf(http(), name)).toMatchObject({ state: "running", forwarded: 21 });
+    expect(await http().get(`queues/other/${name}`)).toMatchObject({ messages: 21 });
+  });
+
+  it.for([
+    ["direct", "here", undefined],
+    ["direct", "far", undefined],
+    ["headers", "here", "ignored"],
+    ["headers", "far", undefined],
+  ] as const)("is counted, and stops no other, at a %s exchange %s with the key %s", async ([type, where, key]) => {
+    const [source, { name, channel }] = [await declare("fanout"), await declare(type)];
+    await channel.bindQueue(source.name, source.name, "");
+    await channel.bindQueue(name, name, "wanted", { kind: "wanted" });
+    // Only their keys and headers tell these messages apart.
+    for (const kind of ["wanted", "other", "other", "wanted"])
+      await publish(source.name, type === "headers" ? "" : kind, ["same"], { headers: { kind } });
+    const destination = { "dest-uri": where === "far" ? site.far() : HERE, "dest-exchange": name };
+    await put(name, shovel({ "src-queue": source.name, ...destination, "dest-exchange-key": key }));
+    await expect.poll(stateOf(http(), name)).toMatchObject({ state: "running", forwarded: 2, unrouted: 2 });
+    expect(await drain(channel, name)).toEqual(["same", "same"]);
+    expect((await site.command("shovel", "list")).out).toContain("unrouted: 2");
+  });
+
+  it.for(["an outlet", "a NATS consumer", "an alternate exchange"])("is taken by %s", async (receiver) => {
+    const alternate = await declare("fanout");
+    await alternate.channel.bindQueue(alternate.name, alternate.name, "");
+    const { name } = await declare(
+      "direct",
+      receiver.endsWith("exchange") ? { alternateExchange: alternate.name } : {},
+    );
+    const { consumers } = await site.client().jetstreamManager();
+    const consumer = receiver === "an outlet" ? `outlet+${name}` : `own-${name}`;
+    if (receiver === "an outlet") await http().ask("PUT", `outlets/%2F/${name}`, { exchange: name });
+    if (receiver === "a NATS consumer")
+      await consumers.add("AMQP", { durable_name: consumer, ack_policy: "explicit", filter_subject: `amqp.${name}.>` });
+    await put(name, shovel({ ...(await filled("queue")), "dest-exchange": name, "dest-exchange-key": "fixed" }));
+    await expect.poll(stateOf(http(), name)).toMatchObject({ state: "running", forwarded: 21 });
+    if (receiver.endsWith("exchange")) expect(await drain(alternate.channel, alternate.name)).toEqual(TEXTS);
+    else expect(await consumers.info("AMQP", consumer)).toMatchObject({ num_pending: 21 });
+  });
+});
