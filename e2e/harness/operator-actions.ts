@@ -1,8 +1,9 @@
-// Every route and command that changes something, with its report and the messages that it leaves.
+// Every command that changes something, with its report and the messages that it leaves. The rows for requests pin the
+// order and the flags of the remaining messages; e2e/random/ledger searches all routes.
 //
 // Each row has a virtual host, `$V`. Its queues `work` and `twin` share the messages a to e, a consumer of `work` holds
 // a, and `target` has t. `$d` is the sequence of d. In a row with `$S`, the Service Bus queues `$Swork`, `$Stwin` and
-// `$Starget` have the same messages, and no receiver. `$U` is a user with one connection, `$C`.
+// `$Starget` have the same messages, and no receiver. `$U` is a user with one connection.
 
 export interface Row {
   /** Requests as `METHOD path JSON`, and commands. Each must succeed, unless the row `fails` at the last. */
@@ -45,13 +46,9 @@ const WORK = "queues/$V/work";
 const PAYLOAD = '"payload":"x","payload_encoding":"string"';
 const CAP = '{"pattern":"^work$","apply-to":"queues","definition":{"max-length":1}}';
 const SHOVEL = '{"src-uri":"amqp:///$V","src-queue":"in","dest-uri":"amqp:///$V","dest-queue":"out"}';
-const RIGHTS = '{"configure":"","write":"","read":""}';
 const MOVED = /^200 .*"total":1,"moved":1/;
 const moved = { work: "bce", target: "td" };
 const repaired = { work: "bce", target: "tx" };
-
-/** Sets an object and deletes it. */
-const putAndDelete = (path: string, body: string): Row => ({ actions: [`PUT ${path} ${body}`, `DELETE ${path}`] });
 
 export const ROWS: readonly Row[] = [
   // Looking
@@ -118,11 +115,8 @@ export const ROWS: readonly Row[] = [
     says: /^204 3 /,
     leaves: { work: "e" },
   },
-  { actions: ['POST definitions {"queues":[{"vhost":"$V","name":"new"}]}'], says: /^204 0 / },
-  ...["policies", "operator-policies"].map((kind) => putAndDelete(`${kind}/$V/p`, CAP.replace(":1", ":9"))),
 
   // Routes to queues and to NATS
-  putAndDelete("queues/$V/new", "{}"),
   {
     actions: [
       'PUT exchanges/$V/later {"type":"x-delayed-message","arguments":{"x-delayed-type":"fanout"}}',
@@ -132,8 +126,6 @@ export const ROWS: readonly Row[] = [
     ],
     says: /^204 1 /,
   },
-  { actions: ["DELETE bindings/$V/e/amq.direct/q/work/key"] },
-  { actions: ["POST bindings/$V/e/amq.direct/e/amq.topic {}", "DELETE bindings/$V/e/amq.direct/e/amq.topic/~"] },
   {
     actions: ['PUT outlets/$V/o {"exchange":"amq.direct"}', "publish amq.direct key --body x", "DELETE outlets/$V/o"],
     says: /^204 1 /,
@@ -145,35 +137,10 @@ export const ROWS: readonly Row[] = [
     leaves: { work: "bcdex", twin: "abcdex" },
   },
   { actions: ["inlet set i --exchange amq.direct", "inlet delete i"] },
-  { actions: [`shovel set s ${SHOVEL}`, "shovel restart s", "shovel delete s"] },
-  putAndDelete("parameters/shovel/$V/s", `{"value":${SHOVEL}}`),
-  { actions: [`shovel set s ${SHOVEL}`, "DELETE shovels/vhost/$V/s/restart", "DELETE shovels/vhost/$V/s"] },
+  { actions: [`shovel set s ${SHOVEL}`, "shovel pause s", "shovel resume s", "shovel restart s", "shovel delete s"] },
 
-  // Settings
-  {
-    actions: [
-      'PUT vhosts/$V {"description":"new"}',
-      "POST vhosts/$V/deletion/protection",
-      "DELETE vhosts/$V/deletion/protection",
-    ],
-  },
-  putAndDelete("vhost-limits/$V/max-queues", '{"value":1}'),
-  putAndDelete("global-parameters/$V", '{"value":1}'),
-  putAndDelete("mutes/$V/queue/work/consumers-missing", "{}"),
+  // Settings and other users
   { actions: ["mute set consumers-missing --queue work", "mute delete consumers-missing --queue work"] },
-  { actions: ['PUT cluster-name {"name":"new"}', "PUT feature-flags/quorum_queue/enable {}"] },
-
-  // Other users and their connections
-  { actions: ["DELETE connections/$C"] },
-  { actions: ["DELETE connections/username/$U"] },
-  putAndDelete("users/$U", '{"password":"new"}'),
-  { actions: ['POST users/bulk-delete {"users":["$U"]}'] },
-  putAndDelete("permissions/$V/$U", RIGHTS),
-  putAndDelete("topic-permissions/$V/$U", '{"exchange":"amq.topic","write":"","read":""}'),
-  {
-    actions: ['PUT topic-permissions/$V/$U {"exchange":"x","write":"","read":""}', "DELETE topic-permissions/$V/$U/x"],
-  },
-  putAndDelete("user-limits/$U/max-channels", '{"value":1}'),
   { actions: ["user set $U --password new", "user grant $U --read ^$", "user revoke $U", "user delete $U"] },
 
   // Service Bus
@@ -192,13 +159,5 @@ export const ROWS: readonly Row[] = [
     actions: [`POST servicebus/$Starget/send {${PAYLOAD}}`, "servicebus send $Starget --body y"],
     leaves: { target: "txy" },
   },
-  { actions: ['PUT servicebus/$Swork {"properties":{"MaxDeliveryCount":1}}'] },
   { actions: ["DELETE servicebus/$Swork"], says: /^204 5 /, leaves: { work: null } },
-  {
-    actions: [
-      'PUT servicebus/$Stopic {"kind":"topic"}',
-      "PUT servicebus/$Stopic%2FSubscriptions%2Fs {}",
-      ...putAndDelete("servicebus/$Stopic%2FSubscriptions%2Fs/rules/r", '{"filter":"1=1"}').actions,
-    ],
-  },
 ];

@@ -33,7 +33,7 @@ afterAll(releaseAll);
 /** Runs the row's actions with these values of its variables, and checks their reports. */
 async function act({ actions, says, fails }: Row, values: Readonly<Record<string, string>>): Promise<void> {
   for (const [index, template] of actions.entries()) {
-    const action = template.replace(/\$([VSUCFPd])/g, (_, name: string) => `${values[name]}`);
+    const action = template.replace(/\$([VSUFPd])/g, (_, name: string) => `${values[name]}`);
     const [isDone, report] = await run(action, `${values.V}`);
     const isLast = index === actions.length - 1;
     expect(isDone, `${action}: ${report}`).toBe(!(isLast && fails));
@@ -86,7 +86,6 @@ it.for(CASES)("$type: $title", async ({ row, type }) => {
   await http.ask("PUT", `users/${U}`, { password: "old" });
   await http.ask("PUT", `permissions/${V}/${U}`, ALL_RIGHTS);
   await open(`${U}:old`, V);
-  const other = await until(async () => (await http.get(`connections/username/${U}`))[0] ?? false);
   const policies = [{ name: "cap", pattern: "^work$", definition: { "max-length": 1 } }];
   writeFileSync(join(folder, "policy.json"), JSON.stringify({ policies }));
 
@@ -109,7 +108,7 @@ it.for(CASES)("$type: $title", async ({ row, type }) => {
   received.work = [];
 
   const files = { F: join(folder, "written"), P: join(folder, "policy.json") };
-  await act(row, { V, U, C: encodeURIComponent(other.name), d: await sequenceOfD(`queues/${V}/work`), ...files });
+  await act(row, { V, U, d: await sequenceOfD(`queues/${V}/work`), ...files });
 
   const expected = { ...FILLED, work: "bcde", ...row.leaves };
   const remaining = QUEUES.filter((queue) => expected[queue] !== null);

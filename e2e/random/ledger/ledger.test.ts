@@ -1,0 +1,21 @@
+// No confirmed message is lost to a shovel or an operator's action, and every report equals the change.
+import { afterAll, expect, it } from "vitest";
+import { ROUTE_NAMES } from "../../../packages/admin/src/http/management/routes/routes.ts";
+import { SEED } from "../../harness/long-run.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { search } from "./search.ts";
+import { openSite } from "./site.ts";
+import { ACTIONS, drawSteps, drawTour } from "./steps.ts";
+
+afterAll(releaseAll);
+
+it("has an action for each route that changes something", () => {
+  expect(Object.keys(ACTIONS).sort()).toEqual(ROUTE_NAMES.filter((name) => !name.startsWith("GET ")).sort());
+});
+
+it("the ledger holds for every action, and for a few seeds", async () => {
+  const site = await openSite((await startNats()).url, 1);
+  const seeds = Array.from({ length: 5 }, (_, index) => [`seed ${SEED + index}`, drawSteps(SEED + index, 25)] as const);
+  expect(await search(site, new Map([["the tour", drawTour(SEED)], ...seeds]))).toEqual([]);
+});

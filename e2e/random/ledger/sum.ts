@@ -1,0 +1,2 @@
+// Adds up counts.
+export const sum = (numbers: Iterable<number>): number => Iterator.from(numbers).reduce((a, b) => a + b, 0);
