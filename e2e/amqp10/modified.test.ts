@@ -68,6 +68,6 @@ it("apply when their transaction commits, and not after a rollback", async () =>
     });
     await client.discharge(txnId, fail);
   }
-  const route = hasProfile() && { "x-exchange": "", "x-routing-key": queue };
+  const route = { "x-exchange": "", "x-routing-key": queue };
   expect((await client.take(link)).message.messageAnnotations).toEqual(fields({ "x-opt-done": true, ...route }));
 });

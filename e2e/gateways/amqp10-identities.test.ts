@@ -141,9 +141,10 @@ describe.each(Object.entries(MODES))("auth mode %s", (_, start) => {
       return messages[0]?.message_annotations;
     };
     await annotate(a, "x-opt-a");
-    expect(await annotate(b, "x-opt-b")).toEqual({ "x-opt-a": true });
+    const route = { "x-exchange": "", "x-routing-key": "retries" };
+    expect(await annotate(b, "x-opt-b")).toEqual({ ...route, "x-opt-a": true });
     const late = await bootGateway(mode);
-    expect(await annotate(late.port, "x-opt-c")).toEqual({ "x-opt-a": true, "x-opt-b": true });
+    expect(await annotate(late.port, "x-opt-c")).toEqual({ ...route, "x-opt-a": true, "x-opt-b": true });
     await late.stop();
   });
 });

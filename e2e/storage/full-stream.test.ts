@@ -62,12 +62,10 @@ describe("a full stream", () => {
     while (answers.blocked === 0) await take(publisher, answers);
     expect(answers.unblocked).toBe(0);
 
-    // Every confirmed message is there, and taking them makes room. The consumer is told of the blockade too.
+    // Every confirmed message is there, and taking them makes room. A mere consumer is not told that it is blocked.
     let got = 0;
-    const told = await consumer.next();
-    expect(told).toMatchObject({ kind: "method", method: { name: "connection.blocked" } });
     for (; got < stored; got++) {
-      const message = await getOneBeside(consumer, "full");
+      const message = await getConfirmed(consumer, "full");
       expect(message.length).toBe(BODY.length);
     }
     while (answers.unblocked === 0) await take(publisher, answers);
@@ -94,17 +92,14 @@ describe("a full stream", () => {
   });
 });
 
-/** A get on a connection that may be told it is unblocked meanwhile. */
-async function getOneBeside(socket: AmqpSocket, queue: string): Promise<string> {
+/** Gets and acknowledges a message. Fails if the connection is told anything else. */
+async function getConfirmed(socket: AmqpSocket, queue: string): Promise<string> {
   socket.send(1, "basic.get", { queue, noAck: false });
-  for (;;) {
-    const received = await socket.next();
-    if (received.kind !== "method") throw new Error(`expected a method, got ${received.kind}`);
-    const { name, fields } = received.method;
-    if (name === "connection.blocked" || name === "connection.unblocked") continue;
-    if (name !== "basic.get-ok") throw new Error(`a confirmed message is missing: ${name}`);
-    const { body } = await socket.expectContent();
-    socket.send(1, "basic.ack", { deliveryTag: fields.deliveryTag });
-    return body.toString();
-  }
+  const received = await socket.next();
+  if (received.kind !== "method") throw new Error(`expected a method, got ${received.kind}`);
+  const { name, fields } = received.method;
+  if (name !== "basic.get-ok") throw new Error(`expected a confirmed message, got ${name}`);
+  const { body } = await socket.expectContent();
+  socket.send(1, "basic.ack", { deliveryTag: fields.deliveryTag });
+  return body.toString();
 }

@@ -30,7 +30,7 @@ export interface QueueSetting {
   readonly key: string;
   readonly value: SettingValue;
   readonly queues: readonly QueueRecord["type"][];
-  /** The types whose redeclaration must repeat its argument under the RabbitMQ profile; by default all of `queues`. */
+  /** The types whose redeclaration must repeat its argument; by default all of `queues`. */
   readonly comparedIn?: readonly QueueRecord["type"][];
   /** Which applies if both an argument and a policy have it; absent if no policy can. */
   readonly merge?: "lower" | "argument" | "policy";

@@ -9,6 +9,7 @@ describe("an address", () => {
     ["/exchanges/e", { type: "exchange", exchange: "e", key: "" }],
     ["/exchanges/e/", { type: "exchange", exchange: "e", key: "" }],
     ["/exchanges/e/a.b%2Fc", { type: "exchange", exchange: "e", key: "a.b/c" }],
+    ["/queue/orders", { type: "queue", queue: "orders", declares: true }],
     ["/management", { type: "management" }],
     ["orders", { type: "name", name: "orders" }],
     ["e/a/b", { type: "exchange", exchange: "e", key: "a/b" }],
@@ -17,7 +18,7 @@ describe("an address", () => {
   });
 
   it.each([
-    "/queue/orders",
+    "/queue/orders/more",
     "/queues",
     "/queues/",
     "/queues/a/b",

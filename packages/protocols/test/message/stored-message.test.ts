@@ -87,7 +87,7 @@ describe("a stored message of AMQP 1.0", () => {
 
 describe("a delivery", () => {
   const sent = (stored: Partial<Delivery>): Message =>
-    new Message(Buffer.concat(new DeliveryEncoder().encode(delivery(stored))));
+    new Message(Buffer.concat(new DeliveryEncoder({ isAnnotated: false }).encode(delivery(stored))));
 
   it("tells of itself in the header, and hands on the bare message as it was", async () => {
     await fc.assert(
@@ -121,10 +121,10 @@ describe("a delivery", () => {
     });
     await fc.assert(
       fc.property(fc.array(kind, { maxLength: 30 }), (stored) => {
-        const encoder = new DeliveryEncoder();
+        const encoder = new DeliveryEncoder({ isAnnotated: false });
         for (const each of stored) {
           const octets = Buffer.concat(encoder.encode(delivery(each)));
-          expect(octets).toEqual(Buffer.concat(new DeliveryEncoder().encode(delivery(each))));
+          expect(octets).toEqual(Buffer.concat(new DeliveryEncoder({ isAnnotated: false }).encode(delivery(each))));
           expect(Buffer.from(new Message(octets).data ?? [])).toEqual(each.body);
         }
       }),
