@@ -31,6 +31,16 @@ it.skipIf(missingSpring !== undefined).each([
   expect(new Set(opened.map((line) => line.protocol))).toEqual(new Set([protocol]));
 });
 
+it.skipIf(missingSpring !== undefined)("Spring AMQP's delivery time delays a job in a quorum queue", async () => {
+  const { port } = await bootGateway({ args: ["--profile", "rabbitmq"] });
+  const program = join(import.meta.dirname, "java/DeliveryTime.java");
+  const { stdout } = await run("java", ["-XX:TieredStopAtLevel=1", "-cp", ".packages/*", program, `${port}`], {
+    cwd: join(SPRING, "amqp091"),
+    timeout: 2 * PATIENCE,
+  });
+  expect(stdout.match(/^received .*/gm)?.sort()).toEqual(["received overdue", "received soon"]);
+});
+
 it.skipIf(missingGo() !== undefined)("amqp091-go closes cleanly", { timeout: GO_BUILD_TIMEOUT_MS }, async () => {
   const env = { ...process.env, ...GO_ENV, GOMAXPROCS: "4" };
   const { stdout } = await run("go", ["run", ".", (await bootGateway()).url], {

@@ -17,7 +17,12 @@ export interface DelayedAddress {
   readonly origin: string;
   /** The `x-delay` for which it has waited. */
   readonly delayMs?: number | undefined;
-  /** Set for a delayed retry: the queue that the message returns to, and its counts. */
+  /** See `Route.deliveryTime`, which applies after the `x-delay`. */
+  readonly deliveryTime?: number | undefined;
+  /**
+   * Set if the message is for one queue: a delayed retry with its counts, or a copy that waits for its delivery time,
+   * which has no counts.
+   */
   readonly retry?:
     | ({ readonly queueId: number } & Pick<Routed, "failures" | "releases" | "formerFailures">)
     | undefined;
@@ -25,6 +30,11 @@ export interface DelayedAddress {
   readonly hiddenKeys?: readonly string[] | undefined;
   /** Queues that must not receive it. */
   readonly excluded?: readonly string[] | undefined;
+}
+
+/** Whether the message was delivered before, and returns to its queue. */
+export function isRetry({ retry }: DelayedAddress): boolean {
+  return retry?.failures !== undefined;
 }
 
 export interface Delayed {

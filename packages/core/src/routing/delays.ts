@@ -1,7 +1,7 @@
 /** Stores delayed messages, after the leader has created their stream and begun to watch it. */
 import type { Log } from "../logger.ts";
 import type { DelayStream, PublishSink } from "../ports/jetstream.ts";
-import { type Delayed, encodeDelayed, LATEST_DUE_AT } from "./delayed.ts";
+import { type Delayed, encodeDelayed, isRetry, LATEST_DUE_AT } from "./delayed.ts";
 import type { Wait } from "./waiting-publishes.ts";
 
 /** How long delayed messages are refused after their stream could not be created. */
@@ -40,7 +40,7 @@ export class Delays {
         payload,
         sink,
         tag,
-        address.isDeadLetter === true || address.retry !== undefined ? undefined : content,
+        address.isDeadLetter === true || isRetry(address) ? undefined : content,
       );
   }
 

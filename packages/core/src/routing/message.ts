@@ -55,7 +55,7 @@ export interface Publish extends Message {
 }
 
 export function toDelayed(routes: Routes, message: Message, { delays }: Reach): readonly DelayedAddress[] {
-  const [{ dueAt, exchange, subject }] = routes;
+  const [{ dueAt, deliveryTime, exchange, subject }] = routes;
   if (dueAt === undefined && delays === undefined) return NONE;
   const common = {
     keys: routes.map(({ routingKey }) => routingKey),
@@ -67,7 +67,7 @@ export function toDelayed(routes: Routes, message: Message, { delays }: Reach): 
   if (dueAt !== undefined) return [{ ...common, exchange, dueAt }];
   const missing = (delays ?? NONE).filter(({ exchange }) => message.excluded?.has(delayTarget(exchange)) !== true);
   // The clock counts whole milliseconds, so one more keeps a message from being early.
-  return missing.map((delay) => ({ ...common, ...delay, dueAt: natsNow() + delay.delayMs + 1 }));
+  return missing.map((delay) => ({ ...common, ...delay, deliveryTime, dueAt: natsNow() + delay.delayMs + 1 }));
 }
 
 export function sizeOf(message: MessageContent): number {

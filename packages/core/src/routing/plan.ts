@@ -1,5 +1,6 @@
 /** The plan for storing one message, and the targets of each of its copies. */
 import type { Queue } from "@amqp/topology";
+import { toWord } from "@amqp/translator";
 import { outletTarget } from "../ports/outlets.ts";
 import type { DelayedAddress } from "./delayed.ts";
 import type { Reach } from "./graph.ts";
@@ -10,7 +11,7 @@ export interface Plan {
   readonly subjects: readonly string[];
   /** The stream queues that get a copy. */
   readonly streams?: readonly StreamTarget[];
-  /** The copies that are routed later. */
+  /** The copies that are routed later, or that wait for their delivery time. */
   readonly delayed?: readonly DelayedAddress[];
   /** A subject that the login may not publish to; then nothing is stored. */
   readonly denied?: string;
@@ -42,6 +43,10 @@ export function delayTarget(exchange: string): string {
   return `delayed.${exchange}`;
 }
 
+function targetOfDelayed({ exchange, keys: [queue = ""], retry }: DelayedAddress): string {
+  return retry === undefined ? delayTarget(exchange) : toWord("queue", queue);
+}
+
 /** The targets of one copy. The copies are numbered through `subjects`, `streams`, `delayed` and `outlets`. */
 export function targetsOf(
   { subjects, subjectQueues = NONE, streams = NONE, delayed = NONE, outlets = NONE, sharedOutlet }: Plan,
@@ -49,6 +54,6 @@ export function targetsOf(
 ): readonly string[] {
   if (copy === 0 && sharedOutlet !== undefined) return [...subjectQueues, outletTarget(sharedOutlet)];
   if (copy < subjects.length) return subjects.length === 1 ? subjectQueues : subjectQueues.slice(copy, copy + 1);
-  const sides = [...streams.map(({ queue }) => queue), ...delayed.map(({ exchange }) => delayTarget(exchange))];
+  const sides = [...streams.map(({ queue }) => queue), ...delayed.map(targetOfDelayed)];
   return [...sides, ...outlets.map(outletTarget)].splice(copy - subjects.length, 1);
 }

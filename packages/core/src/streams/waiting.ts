@@ -3,7 +3,7 @@ import { toWord } from "@amqp/translator";
 import type { Log } from "../logger.ts";
 import type { DelayStream, PulledMessage } from "../ports/jetstream.ts";
 import type { DelayedQuery, DelayedReport, WaitingMessage } from "../ports/reporting/reports.ts";
-import { type DelayedAddress, decodeDelayed } from "../routing/delayed.ts";
+import { type DelayedAddress, decodeDelayed, isRetry } from "../routing/delayed.ts";
 import { Tail } from "./tail.ts";
 
 const LISTED_MESSAGES = 20;
@@ -29,8 +29,9 @@ export async function readWaiting(stream: DelayStream, query: DelayedQuery, log:
       const { address, content } = decodeDelayed(body) ?? {};
       if (address === undefined || !isFor(address, query)) continue;
       count++;
-      const { dueAt, keys, retry } = address;
-      const message = { dueAt, routingKey: keys[0] ?? "", bytes: content?.body[0]?.length ?? 0, isRetry: !!retry };
+      const { dueAt, keys } = address;
+      const bytes = content?.body[0]?.length ?? 0;
+      const message = { dueAt, routingKey: keys[0] ?? "", bytes, isRetry: isRetry(address) };
       next.splice(next.findLastIndex((each) => each.dueAt <= dueAt) + 1, 0, message);
       next.length = Math.min(next.length, LISTED_MESSAGES);
     }

@@ -1,5 +1,6 @@
 /**
- * Checks and counts every publish: the rights, the size, the user id, the expiration and further routing keys.
+ * Checks and counts every publish: the rights, the size, the user id, the expiration, further routing keys and the
+ * delivery time.
  *
  * `prepare` applies all rules to a whole message. The two AMQP front ends call the same steps one by one, because they
  * cache routes, and because AMQP 0-9-1 refuses a size before it has the body. Those steps allocate nothing for an
@@ -22,6 +23,7 @@ import {
   type Route,
   type RoutedMessage,
   refuse,
+  serves,
   type Traffic,
   type VirtualHost,
 } from "@amqp/core/ports";
@@ -43,6 +45,8 @@ interface Rules {
    * shovel.
    */
   readonly furtherKeys: "all" | "usable" | "none";
+  /** Whether `x-opt-delivery-time` delays the message. It is read together with the further keys. */
+  readonly obeysDeliveryTime: boolean;
   readonly isCounted: boolean;
 }
 
@@ -51,10 +55,10 @@ interface Rules {
  * an edit.
  */
 const RULES: Readonly<Record<PublishSource, Rules>> = {
-  client: { isNew: true, checksProperties: true, furtherKeys: "all", isCounted: true },
-  shovel: { isNew: false, checksProperties: true, furtherKeys: "usable", isCounted: true },
-  migration: { isNew: false, checksProperties: true, furtherKeys: "none", isCounted: false },
-  move: { isNew: false, checksProperties: false, furtherKeys: "none", isCounted: false },
+  client: { isNew: true, checksProperties: true, furtherKeys: "all", obeysDeliveryTime: true, isCounted: true },
+  shovel: { isNew: false, checksProperties: true, furtherKeys: "usable", obeysDeliveryTime: true, isCounted: true },
+  migration: { isNew: false, checksProperties: true, furtherKeys: "none", obeysDeliveryTime: false, isCounted: false },
+  move: { isNew: false, checksProperties: false, furtherKeys: "none", obeysDeliveryTime: false, isCounted: false },
 };
 
 export type PublishSource = "client" | "shovel" | "migration" | "move";
@@ -122,7 +126,24 @@ export class PublishGate {
     // A dead letter follows the hidden keys, so a skipped one is not stored.
     const routedKeys = new Set(others.map((other) => other.routingKey));
     const hiddenKeys = headers?.hiddenKeys?.filter((key) => routedKeys.has(key));
-    return this.forCommit({ route, others, hiddenKeys, mandatory, properties, body: [body], format });
+    const content = { properties, body: [body], format };
+    const timed = this.withDeliveryTime([route, ...others], content, headers?.deliveryTime);
+    return isRefusal(timed) ? timed : this.forCommit({ ...content, route: timed, others, hiddenKeys, mandatory });
+  }
+
+  /**
+   * Returns the first route with the delivery time. Without the RabbitMQ profile, it refuses a message that would have
+   * to wait. Sync the topology first.
+   */
+  withDeliveryTime(
+    routes: readonly [Route, ...Route[]],
+    content: MessageContent,
+    deliveryTime: number | undefined,
+  ): Route | Refusal {
+    const [first] = routes;
+    if (deliveryTime === undefined || !this.#rules.obeysDeliveryTime) return first;
+    if (serves(this.#virtualHost.profile, "delayed-messages")) return { ...first, deliveryTime };
+    return this.#virtualHost.reachesQuorumQueue(routes, content) ? refuse("delivery-time") : first;
   }
 
   /** Finds the route and checks the right to use it. A refusal is provisional until the topology is synced. */
@@ -165,7 +186,7 @@ export class PublishGate {
   }
 
   /**
-   * Checks properties of AMQP 0-9-1 as the source requires, and returns their further keys. Undefined for most
+   * Checks properties of AMQP 0-9-1 as the source requires, and returns their routing headers. Undefined for most
    * messages.
    */
   readProperties(properties: Uint8Array): RoutingHeaders | Refusal | undefined {

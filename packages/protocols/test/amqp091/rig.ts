@@ -61,6 +61,7 @@ export function quietVerbs(): VirtualHost {
     queuesReached: () => [],
     overflowingAfterDelay: () => undefined,
     countQueues: () => 0,
+    reachesQuorumQueue: () => false,
     retryLater: async () => undefined,
     closeClient: async () => undefined,
     checkNew: () => undefined,

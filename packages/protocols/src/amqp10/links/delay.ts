@@ -5,11 +5,11 @@ import { CodecError, type DeliveryState, type Entries, ErrorCondition, lookup, t
 import { serves, type VirtualHost } from "@amqp/core/ports";
 import { type ErrorInput, errorOf } from "@amqp/engine10";
 import { natsNow } from "@amqp/jetstream/util";
+import { DELIVERY_TIME_HEADER } from "../../publishing/routing-headers.ts";
 import { toOperand } from "./filters.ts";
 
 /** The capability without which JMS clients refuse a delivery delay. */
 export const DELAYED_DELIVERY = "DELAYED_DELIVERY";
-const TIME = "x-opt-delivery-time";
 const DELAY = "x-opt-delivery-delay";
 const COMMON_PREFIX: Buffer = Buffer.from("x-opt-delivery-");
 
@@ -35,7 +35,7 @@ export function retryTimeOf(state: DeliveryState, virtualHost: VirtualHost): num
 }
 
 function readDueTime(annotations: Entries | undefined, { profile }: VirtualHost): number | ErrorInput | undefined {
-  const name = [TIME, DELAY].find((each) => (lookup(annotations, each) ?? undefined) !== undefined);
+  const name = [DELIVERY_TIME_HEADER, DELAY].find((each) => (lookup(annotations, each) ?? undefined) !== undefined);
   if (name === undefined) return undefined;
   const value = toOperand(lookup(annotations, name));
   const isNumber = typeof value === "bigint" || typeof value === "number" || value instanceof Date;
