@@ -67,6 +67,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "a right on the queue or exchange": routes(`
     PUT,DELETE queues/*/*  DELETE queues/*/*/contents  POST queues/*/*/get
     GET queues/*/*/peek  GET queues/*/*/dead-letters  POST queues/*/*/move  POST queues/*/*/discard
+    PUT queues/*/*/pause  PUT queues/*/*/resume
     POST queues/*/*/repair  GET queues/*/*/delayed  GET exchanges/*/*/delayed
     PUT,DELETE exchanges/*/*  POST exchanges/*/*/publish
     POST bindings/*/e/*/q/*  DELETE bindings/*/e/*/q/*/*  POST bindings/*/e/*/e/*  DELETE bindings/*/e/*/e/*/*`),

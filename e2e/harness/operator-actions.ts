@@ -81,6 +81,8 @@ export const ROWS: readonly Row[] = [
   },
 
   // Whole queues
+  { actions: [`PUT ${WORK}/pause`, `PUT ${WORK}/resume`], says: /^204 / },
+  { actions: ["queue pause work", "queue resume work"], says: /^resumed work/ },
   { actions: [`DELETE ${WORK}/contents`], says: /^204 4 /, leaves: { work: "" } },
   { actions: [`DELETE ${WORK}`], says: /^204 5 /, leaves: { work: null } },
   { actions: ["queue purge work"], says: /^deleted 4 messages/, leaves: { work: "" } },

@@ -105,6 +105,7 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
   for (const path of ["overview", "overview/history", "status", "check", "storage", "capabilities", ...lists])
     await check(`GET ${path}`);
   for (const path of [Q, `${Q}/history`, `${Q}/delayed`]) await check(`GET ${path}`);
+  for (const action of ["pause", "resume"]) await check(`PUT ${Q}/${action}`, { queue: "idle" });
   await check(`GET ${Q}`, { queue: "idle" });
   for (const part of ["", "/delayed", "/route"])
     await check(`GET exchanges/{vhost}/{exchange}${part}`, { exchange: "later" });

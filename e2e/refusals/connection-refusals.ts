@@ -293,6 +293,7 @@ export const ELSEWHERE: Partial<Record<RefusalName, string>> = {
   "invalid-hash-source": "the RabbitMQ profile: e2e/exchanges/routing.profile.test.ts",
   "invalid-delayed-type": "the RabbitMQ profile: e2e/delays/exchange.profile.test.ts",
   "delivery-time": "a quorum queue on two gateways: e2e/delays/delivery-time.profile.test.ts",
+  "not-pausable": "the management API: e2e/queues/pause.profile.test.ts",
   "stream-operation": "the RabbitMQ profile: e2e/queues/streams.profile.test.ts",
   "stream-prefetch": "the RabbitMQ profile: e2e/queues/streams.profile.test.ts",
   "queue-full": "the management API: e2e/queues/reject-publish.profile.test.ts",

@@ -62,7 +62,7 @@ export class Expiry {
     const isReady = queue?.state === "ready" && queue.level === undefined;
     if (!isReady || (queue.policy?.expires === undefined && !needsOwner(queue, this.#context.topology)))
       this.#watched.delete(name);
-    else if (before?.queue.id !== queue.id || !isDeepStrictEqual(before.queue.policy, queue.policy)) {
+    else if (before === undefined || restartsIdleTime(before.queue, queue)) {
       this.#watched.set(name, { queue, usedAt: performance.now(), isBusy: false });
       this.#stopChecks ??= this.#context.lifetime.every(CHECK_INTERVAL_MS, () => this.#checkAll());
     } else before.queue = queue;
@@ -123,8 +123,15 @@ export class Expiry {
   }
 }
 
-function expiresOf({ policy }: Queue): number {
-  return policy?.expires ?? Number.POSITIVE_INFINITY;
+function restartsIdleTime(before: Queue, after: Queue): boolean {
+  return (
+    before.id !== after.id || before.isPaused !== after.isPaused || !isDeepStrictEqual(before.policy, after.policy)
+  );
+}
+
+/** A paused queue waits for its consumers to be repaired, so it does not expire. */
+function expiresOf({ policy, isPaused }: Queue): number {
+  return (isPaused ? undefined : policy?.expires) ?? Number.POSITIVE_INFINITY;
 }
 
 /** An exclusive queue is always owned by its connection's gateway. */

@@ -54,6 +54,7 @@ export function quietVerbs(): VirtualHost {
     readDelayed: async () => ({ count: 0, next: [], scanned: 0, isComplete: true }),
     consumerTimeoutOf: () => undefined,
     claimName: async () => () => undefined,
+    setPaused: async () => undefined,
     changeExchangeBinding: async () => refuse("exchange-binding"),
     isStreamQueue: () => false,
     hasBinding: () => false,

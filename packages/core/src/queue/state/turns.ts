@@ -79,9 +79,12 @@ class RoundRobin<T extends Member> {
 export class Turns<T extends Member> {
   /** The highest priority first; nearly always there is one. */
   #rings: RoundRobin<T>[] = [];
+  /** While this is set, no member counts as wanting a message. */
+  isPaused: boolean = false;
 
   /** Returns the total that the members want. Once the total reaches `enough`, further members are not asked. */
   wanted(enough: number): number {
+    if (this.isPaused) return 0;
     let wanted = 0;
     for (const ring of this.#rings) wanted += ring.wanted(enough - wanted);
     return Math.min(wanted, enough);
@@ -108,6 +111,7 @@ export class Turns<T extends Member> {
 
   /** The member that gets the next message; it goes to the end of its ring. */
   next(accepts?: (member: T) => boolean): T | "wait" | undefined {
+    if (this.isPaused) return undefined;
     for (const ring of this.#rings) {
       const member = ring.next(accepts);
       if (member !== undefined) return member;

@@ -62,8 +62,8 @@ export async function queueReadings(
     };
     return [labels, reading];
   };
-  // A stream queue keeps its messages whether they are read or not.
-  const judged = queues.filter(({ type }) => type !== "stream");
+  // A stream queue keeps its messages whether they are read or not, and so does a paused queue.
+  const judged = queues.filter(({ type, isPaused }) => type !== "stream" && !isPaused);
   return await new Slices().map(judged, read, OBJECT_COST);
 }
 

@@ -9,6 +9,7 @@ import { LIMIT_ROUTES } from "./limits.ts";
 import { MESSAGE_ROUTES } from "./messages.ts";
 import { OUTLET_ROUTES } from "./outlets.ts";
 import { PARAMETER_ROUTES } from "./parameters.ts";
+import { PAUSE_ROUTES } from "./pause.ts";
 import { SERVICE_BUS_ROUTES } from "./servicebus.ts";
 import { SETTINGS_ROUTES } from "./settings.ts";
 import { STATUS_ROUTES } from "./status.ts";
@@ -20,6 +21,7 @@ export const ROUTES: readonly Route[] = [
   ...STATUS_ROUTES,
   ...CONNECTION_ROUTES,
   ...TOPOLOGY_ROUTES,
+  ...PAUSE_ROUTES,
   ...MESSAGE_ROUTES,
   ...QUEUE_EXPLORER_ROUTES,
   ...DISCARD_ROUTES,
