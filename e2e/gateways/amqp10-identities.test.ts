@@ -85,11 +85,21 @@ describe.each(Object.entries(MODES))("auth mode %s", (_, start) => {
     }
   });
 
-  it("the policy close-existing hands the client id over", async () => {
-    const options = { ...clientId("device"), properties: { "sole-connection-enforcement-policy": 1 } };
-    const first = await connect(a, options);
-    await connect(b, options);
+  const closingExisting = (id: string): object => ({
+    ...clientId(id),
+    properties: { "sole-connection-enforcement-policy": 1 },
+  });
+
+  it("a new connection with the policy close-existing takes the client id over", async () => {
+    const first = await connect(a, clientId("device"));
+    await connect(b, closingExisting("device"));
     await expect.poll(() => first.error).toMatchObject({ condition: "amqp:resource-locked" });
+  });
+
+  it("the holder's policy close-existing lets no other connection take its client id", async () => {
+    const first = await connect(a, closingExisting("sensor"));
+    for (const port of [a, b]) await expect(connect(port, clientId("sensor"))).rejects.toMatchObject(ID_IN_USE);
+    expect(first.is_open()).toBe(true);
   });
 
   it.each(["link", "connection"])("a temporary topic reaches every subscriber, and ends with its %s", async (end) => {
@@ -113,7 +123,7 @@ describe.each(Object.entries(MODES))("auth mode %s", (_, start) => {
 
   it("direct replies come from both protocols", async () => {
     const requester = await connect(a);
-    expect(requester.properties?.version).toBe("4.3.0");
+    expect(requester.properties?.version).toBe("4.4.0");
     const source = { dynamic: true, expiry_policy: "link-detach", capabilities: ["rabbitmq:volatile-queue"] };
     const { receiver, texts } = await openReceiver(requester, { source, snd_settle_mode: 1 });
     const { address } = receiver.source;
@@ -158,3 +168,25 @@ it("a killed gateway frees its client ids and temporary topics", async () => {
   await expect.poll(() => send(sender, textMessage(target.address, "temporary-topic", "late"))).toBe("rejected");
   await survivor.stop();
 });
+
+it("only the holder's own user takes a client id over", async () => {
+  const users = JSON.stringify(["ada", "bob"].map(toUser));
+  const env = { AMQP_USERS: users, AMQP_PROFILE: "rabbitmq", NATS_URL: (await startNats()).url };
+  const [first, second] = [await bootGateway({ env }), await bootGateway({ env })];
+  const options = { ...clientId("meter"), properties: { "sole-connection-enforcement-policy": 1 }, password: "secret" };
+  const connect = (port: number, username: string) => established(connectTo(port, { ...options, username }));
+  const holder = await connect(first.port, "ada");
+  for (const { port } of [first, second]) {
+    const outcome = await connect(port, "bob").then(
+      () => "admitted",
+      (error: unknown) => error,
+    );
+    expect(outcome, "another user's connection").toMatchObject(ID_IN_USE);
+  }
+  await connect(second.port, "ada");
+  await expect.poll(() => holder.error).toMatchObject({ condition: "amqp:resource-locked" });
+});
+
+function toUser(name: string): object {
+  return { name, password: "secret", permissions: { "/": { read: ".*" } } };
+}

@@ -3,14 +3,16 @@
 import { fake, quietLog } from "@amqp/harness/fake.ts";
 import { expect, it, vi } from "vitest";
 import { Claims } from "../../src/gateways/claims.ts";
+import type { Details } from "../../src/gateways/questions.ts";
+
+const ada = { user: "ada", displaces: false, evicted: () => undefined };
 
 function gateways() {
   const sync = vi.fn();
   const open = (other: () => Claims): Claims => {
     const callAll = async (_: string, details: unknown) => {
-      const { name, id } = details as { name: string; id: string };
       return {
-        answers: new Map([["other", other().contest(name, id)]]),
+        answers: new Map([["other", other().contest(details as Details<"contest">)]]),
         unresponsive: [],
       };
     };
@@ -21,27 +23,31 @@ function gateways() {
   return { here, there, sync };
 }
 
-it.for(["here", "there"] as const)("a claim %s evicts only a holder that allows it", async (where) => {
-  const { here, [where]: second } = gateways();
-  const evict = vi.fn();
-  const releaseEvicted = await here.claim("id", evict);
-  const release = await second.claim("id", undefined);
-  expect(evict).toHaveBeenCalledOnce();
-  releaseEvicted?.();
-  expect(await here.claim("id", undefined)).toBeUndefined();
-  release?.();
-  expect(await here.claim("id", undefined)).toBeDefined();
-});
+it.for(["here", "there"] as const)(
+  "a claim %s evicts a holder only if it asks to, and has the same user",
+  async (where) => {
+    const { here, [where]: second } = gateways();
+    const evict = vi.fn();
+    const releaseEvicted = await here.claim("id", { ...ada, evicted: evict });
+    expect(await second.claim("id", { ...ada, user: "bob", displaces: true })).toBeUndefined();
+    const release = await second.claim("id", { ...ada, displaces: true });
+    expect(evict).toHaveBeenCalledOnce();
+    releaseEvicted?.();
+    expect(await here.claim("id", ada)).toBeUndefined();
+    release?.();
+    expect(await here.claim("id", ada)).toBeDefined();
+  },
+);
 
 it("one of several concurrent claims wins", async () => {
   const { here, there } = gateways();
-  const granted = await Promise.all([here, there, here].map((claims) => claims.claim("id", undefined)));
+  const granted = await Promise.all([here, there, here].map((claims) => claims.claim("id", ada)));
   expect(granted.filter(Boolean)).toHaveLength(1);
 });
 
 it("a failed claim holds nothing", async () => {
   const { here, sync } = gateways();
   sync.mockRejectedValue(new Error("away"));
-  await expect(here.claim("id", undefined)).rejects.toThrow("away");
-  expect(here.contest("id", "~")).toBe(false);
+  await expect(here.claim("id", ada)).rejects.toThrow("away");
+  expect(here.contest({ name: "id", id: "~" })).toBe(false);
 });

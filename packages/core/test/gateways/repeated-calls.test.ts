@@ -115,7 +115,7 @@ test.for(["displace", "contest"])("a late '%s' spares the next holder of the nam
     const end = (): void => void ended.push(rig);
     const options = { acknowledge: true, exclusive: false, credits: [], name: "n" };
     const subscriber = { deliver: () => undefined, cancelled: () => undefined, displaced: end };
-    if (delayed === "contest") await rig.broker.claimName("n", end);
+    if (delayed === "contest") await rig.broker.claimName("n", { user: "ada", displaces: true, evicted: end });
     else await rig.broker.subscribe(rig.broker.openClient(), "work", subscriber, options);
   }
   expect(sendLate).toBeDefined();

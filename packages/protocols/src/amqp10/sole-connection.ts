@@ -23,8 +23,8 @@ export const CONTAINER_TAKEN: ErrorInput = {
   info: fields({ "sole-connection-enforcement": true }),
 };
 
-/** Whether the connection asks to be closed when another one opens with its container-id. */
-export function yieldsContainer({ properties }: Open): boolean {
+/** Whether a new connection asks to close the one that has its container-id. As in RabbitMQ, the new one decides. */
+export function closesExisting({ properties }: Open): boolean {
   const policy = lookup(properties, "sole-connection-enforcement-policy");
   return Number((policy as Typed | undefined)?.value ?? policy) === CLOSE_EXISTING;
 }

@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 /**
  * The version whose behaviour is served. Clients choose features by it, and the header in which they expect a count.
  */
-export const RABBITMQ_VERSION = "4.3.0";
+export const RABBITMQ_VERSION = "4.4.0";
 
 /** The node name of the first gateway process on a host. The management API numbers the others. */
 export const NODE_NAME: string = `rabbit@${hostname().replace(/\..*/, "")}`;
