@@ -63,9 +63,9 @@ export class Names {
     return checkEscapedName(what, name);
   }
 
-  /** The prefix of server-named queues. */
+  /** The default prefix of server-named queues. */
   get generatedPrefix(): string {
-    return this.#rule === "strict" ? "amq-gen-" : "amq.gen-";
+    return this.#rule === "strict" ? "amq-gen" : "amq.gen";
   }
 }
 

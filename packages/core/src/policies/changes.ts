@@ -35,9 +35,12 @@ const KEYS_WITH_FEDERATION: ReadonlyMap<string, Validator> = new Map([
 ]);
 const TARGETS: readonly string[] = ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"];
 
-/** Whether a policy key only says where and how RabbitMQ stores a queue, which JetStream decides here. */
+/**
+ * Whether a policy key only says where and how RabbitMQ stores a queue, or how long it waits for an unreachable node.
+ * JetStream and the gateways' leases decide that here.
+ */
 export function isPlacementKey(key: string): boolean {
-  return /^(ha-.*|max-in-memory-.*|queue-(mode|version|master-locator|leader-locator)|target-group-size|initial-cluster-size|stream-(max-segment|filter)-size-bytes)$/.test(
+  return /^(ha-.*|max-in-memory-.*|queue-(mode|version|master-locator|leader-locator)|target-group-size|member-placement-tag|consumer-disconnected-timeout|initial-cluster-size|stream-(max-segment|filter)-size-bytes)$/.test(
     key,
   );
 }

@@ -22,6 +22,8 @@ export interface ExchangeSpec {
 export interface QueueSpec {
   /** Empty: a name is generated. */
   readonly name: string;
+  /** The start of the generated name, instead of the broker's own. A hyphen follows it. */
+  readonly namePrefix?: string | undefined;
   /** The end of the generated name, instead of a random one. A repeated declaration then finds the same queue. */
   readonly nameSuffix?: string | undefined;
   readonly durable: boolean;

@@ -1,6 +1,7 @@
 /**
  * Stream queues on this gateway. Each consumer reads the queue's stream by itself, from its own offset: the offset of a
- * message is its sequence minus 1. Settling a delivery changes nothing in the stream, and only returns credit.
+ * message is its sequence minus 1, plus the queue's initial offset. Settling a delivery changes nothing in the stream,
+ * and only returns credit.
  */
 
 import type { Queue, Topology } from "@amqp/topology";
@@ -8,6 +9,7 @@ import { fromSubject, toName } from "@amqp/translator";
 import { nextTurn } from "@amqp/util";
 import { childLogger, type Log } from "../logger.ts";
 import type { Credit, CreditWaiter } from "../ports/credit.ts";
+import { readArguments } from "../ports/difference.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../ports/jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../ports/message.ts";
 import type { QueueCounters } from "../ports/reporting/reports.ts";
@@ -63,9 +65,11 @@ export class StreamQueues {
   async subscribe(queue: Queue, subscriber: Subscriber, options: SubscribeOptions): Promise<Subscription | undefined> {
     const stream = this.streamOf(queue);
     const log = childLogger(this.#log, { queue: toName(queue.name) });
-    const above = await startOf(stream, options.offset ?? "next", log).catch((error: unknown) => {
-      if (this.#exists(queue)) throw error;
-    });
+    const above = await startOf(stream, options.offset ?? "next", initialOffsetOf(queue), log).catch(
+      (error: unknown) => {
+        if (this.#exists(queue)) throw error;
+      },
+    );
     if (above === undefined || !this.#exists(queue)) return undefined;
     const traffic = this.#traffic.get(queue.name) ?? new QueueTraffic();
     this.#traffic.set(queue.name, traffic);
@@ -125,7 +129,9 @@ export class StreamQueues {
     if (all?.delete(consumer) === true && all.size === 0) this.#consumers.delete(queue);
   }
 
-  #toDeliveries({ name }: Queue): ToDelivery {
+  #toDeliveries(queue: Queue): ToDelivery {
+    const { name } = queue;
+    const initialOffset = initialOffsetOf(queue);
     const direct = { exchange: "", routingKey: toName(name) };
     const withOffset = this.#codec.offsetWriter();
     let origin: string | undefined;
@@ -135,23 +141,29 @@ export class StreamQueues {
         origin = message.routed?.origin;
         address = fromSubject(origin ?? "", this.#topology.root) ?? direct;
       }
-      const properties = withOffset(message, message.sequence - 1);
+      const properties = withOffset(message, initialOffset + message.sequence - 1);
       return new StreamDelivery(name, message, address, properties, settled);
     };
   }
 }
 
+function initialOffsetOf(queue: Queue): number {
+  const [, offset = 0] = readArguments(queue.arguments).get("x-stream-initial-offset") ?? [];
+  return Number(offset);
+}
+
 /** The sequence above which a consumer starts. */
-async function startOf(stream: QueueStream, offset: StreamOffset, log: Log): Promise<number> {
+async function startOf(stream: QueueStream, offset: StreamOffset, initialOffset: number, log: Log): Promise<number> {
   if (offset === "first") return 0;
   const { lastSequence } = await stream.state();
   if (typeof offset === "number") {
-    if (offset > lastSequence)
+    const nextOffset = initialOffset + lastSequence;
+    if (offset > nextOffset)
       log.warn(
-        { offset, nextOffset: lastSequence },
+        { offset, nextOffset },
         "a consumer starts beyond the end of a stream queue, and skips the messages up to its offset: NATS may have lost data",
       );
-    return offset;
+    return Math.max(0, offset - initialOffset);
   }
   if (offset === "next") return lastSequence;
   if (offset === "last") return Math.max(0, lastSequence - 1);

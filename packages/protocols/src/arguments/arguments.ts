@@ -52,6 +52,9 @@ function refuseArgument(argument: string): Refusal {
   return refuse("argument", { argument, text });
 }
 
+/** This argument only names a server-named queue, and is not stored with it. */
+export const NAME_PREFIX = "x-name-prefix";
+
 export interface QueueArguments {
   readonly type: QueueType;
   readonly canonical: string;
@@ -68,7 +71,7 @@ export function queueArguments(name: string, table: FieldTable, rules: ArgumentR
   if (isRefusal(type)) return type;
   const ignored: [string, FieldValue][] = [];
   for (const [argument, field] of table) {
-    if (argument === "x-queue-type") continue;
+    if (argument === "x-queue-type" || argument === NAME_PREFIX) continue;
     const row = findArgument(argument, rules.profile);
     if (row?.appliesTo !== "queue") {
       if (isIgnored(argument, rules)) ignored.push([argument, field]);

@@ -45,6 +45,8 @@ type Argument =
   | { readonly appliesTo?: never; readonly remedy: string };
 
 const MAX_ROUTING_KEY_BYTES = 255;
+/** Leaves as many exact numbers for the offsets of the messages. */
+const MAX_INITIAL_OFFSET: number = 2 ** 52;
 const LENGTH_REMEDY = "set AMQP_PROFILE=rabbitmq, or limit ages (x-message-ttl) or AMQP_STREAM_MAX_BYTES";
 
 const ARGUMENTS: Readonly<Record<string, Argument>> = {
@@ -97,6 +99,8 @@ const ARGUMENTS: Readonly<Record<string, Argument>> = {
 /** These rows replace those above under the RabbitMQ profile. */
 const PROFILE_ARGUMENTS: Readonly<Record<string, Argument>> = {
   ...settingArguments({ areInHip: false }),
+  // The stream's readers take it from the stored arguments, since no policy can change it.
+  "x-stream-initial-offset": { appliesTo: "queue", read: (field) => integerFault(field, 0, MAX_INITIAL_OFFSET) },
   // JetStream decides these too.
   "x-stream-max-segment-size-bytes": { appliesTo: "queue" },
   "x-stream-filter-size-bytes": { appliesTo: "queue" },

@@ -77,6 +77,7 @@ const OPERATIONS = {
   ],
   "deleting a queue": ["configure q", (guard) => guard.deleteQueue(client, "q", fake({}))],
   purging: ["read q", (guard) => guard.purgeQueue(client, "q")],
+  pausing: ["configure q", (guard) => guard.setPaused(client, "q", { isPaused: true })],
   binding: ["write q, read x", (guard) => guard.bind(client, [binding])],
   unbinding: ["write q, read x", (guard) => guard.unbind(client, binding)],
   "binding an exchange": ["write y, read x", (guard) => guard.changeExchangeBinding("bind", exchangeBinding)],
@@ -136,7 +137,7 @@ it("checks a dead-letter or alternate exchange only when its source is created",
 
 it("checks a server-named queue by a name of its form", async () => {
   const operation: Operation = (guard) =>
-    guard.declareQueue(client, fake({ name: "", nameSuffix: undefined, policy: undefined }));
+    guard.declareQueue(client, fake({ name: "", namePrefix: undefined, nameSuffix: undefined, policy: undefined }));
   expect(await isPermitted(operation, rightsOf(["configure amq\\.gen-.+"]))).toBe(true);
   expect(await isPermitted(operation, rightsOf(ALL))).toBe(false);
 });
