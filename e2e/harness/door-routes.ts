@@ -84,7 +84,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable
     PUT,DELETE vhost-limits/*/*  GET user-limits  GET user-limits/*  PUT,DELETE user-limits/*/*
     POST,DELETE vhosts/*/deletion/protection  PUT,DELETE outlets/*/*
-    GET check  GET users/without-permissions  POST users/bulk-delete
+    GET check  GET users/without-permissions  POST users/bulk-delete  POST auth/hash_password
     GET users  GET,PUT,DELETE users/*  GET users/*/permissions  GET users/*/topic-permissions
     GET permissions  GET,PUT,DELETE permissions/*/*  GET vhosts/*/permissions  GET vhosts/*/topic-permissions
     GET topic-permissions  GET,PUT,DELETE topic-permissions/*/*  DELETE topic-permissions/*/*/*

@@ -57,6 +57,7 @@ export const ROWS: readonly Row[] = [
   // Looking
   { actions: [`POST ${WORK}/get {"count":9,"ackmode":"ack_requeue_true"}`], says: /"b".*"c".*"d".*"e"/ },
   { actions: ["queue dead-letters work", "queue peek work"], says: /\nb\n.*\ne\n$/s },
+  { actions: ['POST auth/hash_password {"password":"secret"}'], says: /^200 .*"ok":"/ },
   { actions: ["definitions export $F.json", "backup $F"] },
 
   // Single messages

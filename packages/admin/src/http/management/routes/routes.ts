@@ -9,6 +9,7 @@ import { LIMIT_ROUTES } from "./limits.ts";
 import { MESSAGE_ROUTES } from "./messages.ts";
 import { OUTLET_ROUTES } from "./outlets.ts";
 import { PARAMETER_ROUTES } from "./parameters.ts";
+import { PASSWORD_ROUTES } from "./passwords.ts";
 import { PAUSE_ROUTES } from "./pause.ts";
 import { SERVICE_BUS_ROUTES } from "./servicebus.ts";
 import { SETTINGS_ROUTES } from "./settings.ts";
@@ -29,6 +30,7 @@ export const ROUTES: readonly Route[] = [
   ...DEFINITIONS_ROUTES,
   ...SETTINGS_ROUTES,
   ...USER_ROUTES,
+  ...PASSWORD_ROUTES,
   ...PARAMETER_ROUTES,
   ...OUTLET_ROUTES,
   ...LIMIT_ROUTES,
