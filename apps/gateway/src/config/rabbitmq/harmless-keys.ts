@@ -31,6 +31,7 @@ const NAMES: readonly string[] = [
   "enabled_plugins_file plugins_(expand_)?dir autoheal_* member_placement_module windows_service_config",
   // Sockets, timeouts and flow control
   "num_(tcp|ssl)_acceptors num_conns_sups tcp_listen_options.(?!ip$|ifaddr$|bind_to_device$|netns$)* ssl_(apps|handshake_timeout|allow_poodle_attack) initial_frame_max",
+  "listeners.startup_delay sole_connection",
   "channel_(operation_timeout|*_interval|interceptor_priorities) consumer_disconnected_timeout",
   "max_(link_credit|queue_credit|incoming_window)",
   // The storage of secrets, and the import of definitions. An encrypted value has an unknown form.

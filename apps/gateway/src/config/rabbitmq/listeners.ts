@@ -135,8 +135,11 @@ class Listeners {
       if (none.text === "none") return { port: none, address: undefined };
       throw bad(none, "can only be none", { instead: `write ${prefix}.default` });
     }
-    const [first, ...others] = named.map(([, value]) => toListener(value));
+    const isUnix = ({ port, address }: Listener): boolean => (address ?? port).text.startsWith("unix:");
+    const all = named.map(([, value]) => toListener(value));
+    const [first, ...others] = all.toSorted((one, other) => Number(isUnix(one)) - Number(isUnix(other)));
     if (first === undefined) return undefined;
+    if (isUnix(first)) throw bad(first.port, "names a Unix socket", { instead: "listen on 127.0.0.1:PORT" });
     const isTwin = ({ port, address }: Listener): boolean =>
       port.text === first.port.text && [address, first.address].every((each) => each && isLoopback(each.text));
     for (const { port } of others.filter((each) => !isTwin(each)))

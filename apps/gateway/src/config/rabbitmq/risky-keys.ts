@@ -16,8 +16,8 @@ export interface IgnoredSetting {
 
 interface Row extends Omit<IgnoredSetting, "from"> {
   readonly keys: RegExp;
-  /** Whether the risk exists with these settings. Absent: always. */
-  readonly matters?: (given: Gathered) => boolean;
+  /** Whether the risk exists with these settings, and this value of the key. Absent: always. */
+  readonly matters?: (given: Gathered, value: string) => boolean;
 }
 
 const TABLE: readonly Row[] = [
@@ -35,6 +35,23 @@ const TABLE: readonly Row[] = [
     keys: /^(vhost_max|\w+_max_per_\w+|max_\w+_per_\w+|ranch_connection_max|cluster_(queue|exchange)_limit|runtime_parameters)(\.|$)/,
     risk: "clients can exceed this limit",
     remedy: "remove it, and use the limits in docs/operators/limits.md",
+  },
+  {
+    keys: /^(channel_tx_message_max|policies\.max_\w+|management\.polling_consumer\.\w+)$/,
+    risk: "clients can exceed this limit",
+    remedy: "remove it; the gateway limits the bytes of a transaction, of all policies and of an answer",
+  },
+  {
+    keys: /^consumer_timeout_response$/,
+    matters: (_, value) => value !== "close_channel",
+    risk: "a consumer timeout closes the consumer's channel",
+    remedy: "remove it, and let clients open their channels again",
+  },
+  {
+    keys: /^password_hashing_module$/,
+    matters: (_, value) => value.includes("pbkdf2"),
+    risk: "the password of a new user is stored as a salted SHA-256 hash",
+    remedy: "remove it, and create users with a PBKDF2 password_hash",
   },
   {
     keys: /^default_users(\.|$)/,
@@ -92,7 +109,7 @@ export function takeRisky(given: Gathered, conf: Conf): readonly IgnoredSetting[
   const ignored: IgnoredSetting[] = [];
   for (const [key, { text, from }] of conf) {
     const row = TABLE.find(({ keys }) => keys.test(key));
-    if (row === undefined || NEUTRAL_VALUES.includes(text) || row.matters?.(given) === false) continue;
+    if (row === undefined || NEUTRAL_VALUES.includes(text) || row.matters?.(given, text) === false) continue;
     conf.delete(key);
     ignored.push({ from, risk: row.risk, remedy: row.remedy });
   }

@@ -32,6 +32,8 @@ const VARIABLES: Readonly<Record<string, string>> = {
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ["max_connections", "connection_max"],
   ["max_channels_per_connection", "channel_max"],
+  // RabbitMQ's release notes give this name, although its schema has only the one above.
+  ["max_channels", "channel_max"],
 ]);
 
 export const ADVANCED_FILE: string = "RABBITMQ_ADVANCED_CONFIG_FILE";
