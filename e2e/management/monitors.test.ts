@@ -178,6 +178,10 @@ it("the detailed metrics count the messages that reached each queue", async () =
   await expect
     .poll(async () => await (await fetch(url)).text())
     .toContain('rabbitmq_detailed_queue_messages_published_total{queue_vhost="/",queue="arrivals"} 2');
+  const filtered = (pattern: string) => fetch(url.replace("=arrivals", `=${encodeURIComponent(pattern)}`));
+  expect(await (await filtered("^arr.*s$")).text()).toContain('queue="arrivals"');
+  expect(await (await filtered("^rrivals")).text()).not.toContain('queue="arrivals"');
+  expect((await filtered("(")).status).toBe(400);
   await channel.deleteQueue("arrivals");
 });
 

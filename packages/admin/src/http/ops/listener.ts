@@ -139,11 +139,10 @@ export class OpsListener {
         return this.#metrics(target.searchParams.get("prefix"), "queues");
       case "/metrics/detailed": {
         const { reports = [] } = (await this.#reporting?.reports("queues")) ?? {};
-        return {
-          status: 200,
-          text: await toDetailedText(reports, target.searchParams, this.#config.version),
-          type: METRICS_TYPE,
-        };
+        const text = await toDetailedText(reports, target.searchParams, this.#config.version);
+        return text === undefined
+          ? { status: 400, text: "the regular expression in `queue` is invalid, or takes too long to match\n" }
+          : { status: 200, text, type: METRICS_TYPE };
       }
       default:
         return {

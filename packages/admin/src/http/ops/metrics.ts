@@ -9,6 +9,7 @@ import type { BrokerStatistics, EntityStatus, LatencyCounts, TrafficCounts } fro
 import type { StreamStatus } from "@amqp/broker/managed";
 import { processResources } from "@amqp/core";
 import { Slices } from "@amqp/util";
+import { matchNames } from "../../util/patterns.ts";
 import { ofDiscards } from "./discard-metrics.ts";
 import type { Metric, MetricValue, QueueCounts, Report } from "./report.ts";
 
@@ -124,28 +125,37 @@ const FAMILIES: ReadonlyMap<string, readonly string[]> = new Map([
   ],
 ]);
 
-/** The text of `/metrics/detailed`. Each of `family`, `vhost` and `queue` may be repeated in the query. */
-export function toDetailedText(reports: readonly Report[], query: URLSearchParams, version: string): Promise<string> {
+/**
+ * The text of `/metrics/detailed`. Each of `family`, `vhost` and `queue` may be repeated in the query. As in RabbitMQ,
+ * `queue` is a regular expression. Undefined if that is invalid or too slow.
+ */
+export async function toDetailedText(
+  reports: readonly Report[],
+  query: URLSearchParams,
+  version: string,
+): Promise<string | undefined> {
   const prefix = "rabbitmq_detailed";
   const names = query
     .getAll("family")
     .flatMap((family) => FAMILIES.get(family) ?? [])
     .map((name) => `${prefix}_${name}`);
-  const isWanted = ({ labels }: MetricValue): boolean =>
-    Object.entries({ vhost: labels.vhost ?? labels.queue_vhost, queue: labels.queue }).every(
-      ([key, value]) => !query.has(key) || value === undefined || query.has(key, `${value}`),
-    );
-  const metrics = reports.map((report) =>
+  const selected = reports.map((report) =>
     [
       ...toMetrics(report, prefix).filter(({ name }) => !name.startsWith(`${prefix}_channel_messages_`)),
       ...ofExchanges(report, prefix),
       ofArrivals(report, prefix),
       ...(report.process as Metric[]).map((metric) => ({ ...metric, name: `${prefix}_${metric.name}` })),
-    ]
-      .filter(({ name }) => names.includes(name))
-      .map((metric) => ({ ...metric, values: metric.values.filter(isWanted) })),
+    ].filter(({ name }) => names.includes(name)),
   );
-  return aggregate([...metrics, identity(reports, version, "rabbitmq", "detailed")]);
+  const patterns = query.getAll("queue").map((source) => ({ source, flags: "" }));
+  const queues = selected.flat().flatMap(({ values }) => values.map(({ labels }) => `${labels.queue ?? ""}`));
+  const matches = patterns.length === 0 ? [] : await matchNames(patterns, [...new Set(queues)]);
+  if (matches === undefined || matches.includes(undefined)) return undefined;
+  const isWanted = ({ labels: { queue, queue_vhost: queueVhost, vhost = queueVhost } }: MetricValue): boolean =>
+    (vhost === undefined || !query.has("vhost") || query.has("vhost", `${vhost}`)) &&
+    (queue === undefined || matches.length === 0 || matches.some((matched) => matched?.has(`${queue}`)));
+  const metrics = selected.map((all) => all.map((metric) => ({ ...metric, values: metric.values.filter(isWanted) })));
+  return await aggregate([...metrics, identity(reports, version, "rabbitmq", "detailed")]);
 }
 
 /** RabbitMQ has these for each channel and exchange. Here an exchange's channels are summed. */
