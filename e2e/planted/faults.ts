@@ -2,12 +2,19 @@
 import { ACCESS_FAULTS } from "./access.ts";
 import { CLUSTER_FAULTS } from "./clusters.ts";
 import type { Fault, Faults } from "./fault.ts";
+import { RABBITMQ_FAULTS } from "./rabbitmq.ts";
 import { REPAIRED_FAULTS } from "./repairs.ts";
 import { SYNC_FAULTS } from "./syncing.ts";
 
 export const ROOT: URL = new URL("../../", import.meta.url);
 
-export const FAULTS: Faults = { ...ACCESS_FAULTS, ...SYNC_FAULTS, ...CLUSTER_FAULTS, ...REPAIRED_FAULTS };
+export const FAULTS: Faults = {
+  ...ACCESS_FAULTS,
+  ...SYNC_FAULTS,
+  ...CLUSTER_FAULTS,
+  ...REPAIRED_FAULTS,
+  ...RABBITMQ_FAULTS,
+};
 
 /**
  * Returns an environment in which each Node.js process runs the product from its sources, with the named fault if there
