@@ -46,8 +46,19 @@ export function json(value: object): string {
   return Object.keys(value).length === 0 ? "" : JSON.stringify(value);
 }
 
-export function messages(value: number): string {
-  return value === 1 ? "1 message" : `${count(value)} messages`;
+/** `3 queues`, for a noun with a regular plural. */
+export function plural(value: number, noun: string): string {
+  return `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+}
+
+export const messages = (value: number): string => plural(value, "message");
+
+const MAX_LISTED_NAMES = 5;
+
+/** `a, b, c, d, e and 7 more`. */
+export function listOf(names: readonly string[]): string {
+  const others = names.length - MAX_LISTED_NAMES;
+  return names.slice(0, MAX_LISTED_NAMES).join(", ") + (others > 0 ? ` and ${count(others)} more` : "");
 }
 
 const DATE_TIME = new Intl.DateTimeFormat("en", { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23" });

@@ -95,6 +95,22 @@ export async function faultsOf(page: Page): Promise<readonly string[]> {
   );
 }
 
+/** The words of the tables that are broken between two letters or digits. */
+export async function brokenWordsOf(page: Page): Promise<readonly string[]> {
+  return await page.evaluate(`[...document.querySelectorAll("td")].flatMap((cell) => {
+    const broken = [];
+    const texts = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+    for (let text = texts.nextNode(); text !== null; text = texts.nextNode())
+      for (const { 0: word, index } of text.data.matchAll(/[a-z\\d]+/gi)) {
+        const range = document.createRange();
+        range.setStart(text, index);
+        range.setEnd(text, index + word.length);
+        if (range.getClientRects().length > 1) broken.push(word);
+      }
+    return broken;
+  })`);
+}
+
 /** The addresses of a table that are broken within their digits. */
 export async function brokenAddressesOf(page: Page): Promise<readonly string[]> {
   return await page.evaluate(`(() => {

@@ -20,7 +20,7 @@ describe.skipIf(withoutBrowser !== undefined)("a change on the page", () => {
     ...dialog: [button: string, fields: Fields, before?: () => Promise<void>]
   ): Promise<string> {
     const text = await act(page, ...dialog);
-    await page.keyboard.press("Escape");
+    await page.getByRole("button", { name: "Cancel" }).click();
     return text;
   }
 

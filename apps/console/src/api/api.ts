@@ -16,14 +16,19 @@ export class Unavailable extends Error {}
 /** The object does not exist, or the user may not use its virtual host. */
 export class NotFound extends Error {}
 
+/** The user lacks the tag or the right. */
+export class Forbidden extends Error {}
+
 const ERRORS: Readonly<Record<number, ErrorConstructor | typeof NotFound>> = {
   401: NotLoggedIn,
+  403: Forbidden,
   404: NotFound,
   503: Unavailable,
 };
 
 /** Logs in to the management API. Without a user, the password may be a token. @throws Error that says why not */
 export async function logIn(user: string, password: string, session?: ProviderSession): Promise<void> {
+  if (user.includes(":")) throw new Error("A user whose name has a colon cannot log in over HTTP.");
   const octets = new TextEncoder().encode(`${user}:${password}`);
   const isToken = user === "" && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(password);
   const credential = isToken ? password : btoa(String.fromCharCode(...octets));
@@ -81,7 +86,11 @@ async function request(
 /** The API words some refusals as RabbitMQ does, for its tools. */
 function inWords(reason: string): string {
   if (reason === "Not Found") return "This object does not exist any more.";
+  if (reason.startsWith("page out of range")) return "The list ends before this page.";
   return reason
+    .replace("routing_key_but_no_dlx_defined", "a dead-letter key needs a dead-letter exchange")
+    .replace("invalid_delayed_retry_type", "this is not a kind of delayed retry")
+    .replace(/\{unacceptable_type_in_header,"(.+?)",.+?\}/, "the header $1 must be a list of routing keys in JSON")
     .replace(/^SYNTAX_ERROR - (.+) is not a valid octet$/, "$1 is not a whole number from 0 to 255")
     .replace(/: no_integer$/, ": it is not a whole number of milliseconds")
     .replace(/\{value_negative,(.+?)\}/, "$1 is negative")

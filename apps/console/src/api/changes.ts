@@ -3,7 +3,7 @@
  * creates never replaces, and one that edits neither creates nor undoes another user's edit.
  */
 import { messages } from "../words.ts";
-import { get, NotFound, read, send } from "./api.ts";
+import { Forbidden, get, NotFound, read, send } from "./api.ts";
 
 /** Undefined if there is no object at the path. */
 export function find<T>(path: string): Promise<T | undefined> {
@@ -48,11 +48,35 @@ export function checkUnchanged(what: string, shown: unknown, present: unknown): 
 /** Before a deletion: refuses an object that has only the name of the one shown. A missing one passes. @throws Error */
 export function checkSame<T extends object>(what: string, shown: Partial<T>, present: T | undefined): void {
   if (present !== undefined && !hasFields(present, shown))
-    throw new Error(`Somebody has replaced ${what} meanwhile. Nothing was deleted.`);
+    throw new Error(`Somebody has replaced ${what} meanwhile. Nothing was deleted or changed.`);
 }
 
-/** The sentence that follows a result if the change has deleted messages, with a leading space. */
+/** Refuses a queue, exchange or entity that was deleted and created again since the page has shown it. @throws Error */
+export async function checkInstance(what: string, path: string, { instance }: Instance): Promise<void> {
+  checkSame(what, { instance }, await find<Instance>(path));
+}
+
+interface Instance {
+  readonly instance?: number | undefined;
+}
+
+/** Deletes the object at the path if it still has the shown fields. The gateway repeats the comparison. @throws Error */
+export async function removeShown(what: string, path: string, shown: object): Promise<Response> {
+  const response = await read(path);
+  checkSame(what, shown, await response.json());
+  return await send("DELETE", path, {}, { "if-match": response.headers.get("etag") ?? "*" });
+}
+
+/** Reads a list, which is empty for a user who may not see it. */
+export function getVisible<T>(list: string): Promise<readonly T[]> {
+  return get<readonly T[]>(list).catch((error: unknown) => {
+    if (error instanceof Forbidden) return [];
+    throw error;
+  });
+}
+
+/** The sentences that follow a result if the change has deleted or dead-lettered messages, with a leading space. */
 export function deletedBy({ headers }: Response): string {
-  const deleted = Number(headers.get("deleted-messages"));
-  return deleted > 0 ? ` This deleted ${messages(deleted)}.` : "";
+  const counts = ["deleted", "dead-lettered"].map((verb) => [verb, Number(headers.get(`${verb}-messages`))] as const);
+  return counts.map(([verb, total]) => (total > 0 ? ` This ${verb} ${messages(total)}.` : "")).join("");
 }

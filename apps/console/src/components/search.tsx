@@ -1,8 +1,9 @@
 /** Searches a queue: the form, and the reading of a page of messages, with progress and a way to stop. */
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { getWithProgress, type Message } from "../api/api.ts";
 import { failureOf, REFRESH_EVENT } from "../api/live.ts";
+import { SearchField } from "./search-field.tsx";
 
 /** The API's filters that search a queue, with their labels. */
 export const SEARCHES = {
@@ -20,9 +21,11 @@ const KINDS = Object.keys(SEARCHES) as readonly Kind[];
 export function SearchForm({ search, submit }: { search: Search; submit: (search: Search) => void }): JSX.Element {
   const active = KINDS.find((each) => search[each] !== undefined);
   const [kind, setKind] = useState(active ?? "text");
+  const applied = (active && search[active]) ?? "";
+  const [value, setValue] = useState(applied);
+  useLayoutEffect(() => setValue(applied), [applied]);
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
-    const value = String(new FormData(event.currentTarget as HTMLFormElement).get("value"));
     submit(value === "" ? {} : { [kind]: value });
   };
   return (
@@ -38,15 +41,11 @@ export function SearchForm({ search, submit }: { search: Search; submit: (search
           </option>
         ))}
       </select>
-      <input
-        key={active === undefined}
-        type="search"
-        name="value"
-        aria-label="Search for"
+      <SearchField
+        label="Search for"
         placeholder={kind === "header" ? "name or name=value" : undefined}
-        defaultValue={active && search[active]}
-        autocomplete="off"
-        spellcheck={false}
+        value={value}
+        onSearch={setValue}
       />
       <button type="submit">Search</button>
     </form>

@@ -5,6 +5,7 @@ import { useCapabilities } from "../api/capabilities.ts";
 import { type Live, useLive } from "../api/live.ts";
 import { change, type Route } from "../route.ts";
 import { count, plain } from "../words.ts";
+import { SearchField } from "./search-field.tsx";
 
 export interface Column<T> {
   readonly title: string;
@@ -202,12 +203,11 @@ export function List<T>(props: ListProps<T>): JSX.Element {
   return (
     <>
       <div class="tools">
-        <input
-          type="search"
-          aria-label="Name contains"
+        <SearchField
+          label="Name contains"
           placeholder="Name contains…"
           value={name}
-          onInput={({ currentTarget }) => change(route, { name: currentTarget.value, page: "" })}
+          onSearch={(text) => change(route, { name: text, page: "" })}
         />
         {data !== undefined && (
           <span role="status" class="faint">
@@ -244,6 +244,11 @@ export function Trouble({ error }: { readonly error: string | undefined }): JSX.
       {error}
     </p>
   );
+}
+
+/** A text of the gateway, which writes commands and settings between backticks. */
+export function Prose({ text }: { readonly text: string }): JSX.Element {
+  return <>{text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>;
 }
 
 /** Stands in for a view whose data has not arrived. */

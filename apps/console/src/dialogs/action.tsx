@@ -1,12 +1,11 @@
 /** Actions: a button opens a dialog that says what will happen, and nothing changes until it is submitted. */
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { type Delayed, send, Unavailable } from "../api/api.ts";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Unavailable } from "../api/api.ts";
 import { isPermitted, type Need, useCapabilities } from "../api/capabilities.ts";
-import { deletedBy } from "../api/changes.ts";
-import { failureOf, refresh, useLive } from "../api/live.ts";
+import { failureOf, refresh } from "../api/live.ts";
 import { Trouble } from "../components/table.tsx";
-import { messages } from "../words.ts";
+import { type CountStake, useStake } from "./at-stake.ts";
 import { Form } from "./fields.tsx";
 
 export interface Running {
@@ -20,7 +19,9 @@ export interface Dialog {
   readonly title: string;
   /** The text of the button that submits it. */
   readonly verb: string;
+  /** Only `Confirm` sets this and `stake`. */
   readonly isDestructive?: boolean;
+  readonly stake?: CountStake;
   readonly children?: ComponentChildren;
   /** Resolves to the sentence that tells the result. */
   readonly run: (form: Form, running: Running) => Promise<string>;
@@ -28,57 +29,30 @@ export interface Dialog {
   readonly next?: string;
 }
 
-interface ActionProps extends Dialog {
+export interface ActionProps extends Dialog {
   readonly label: string;
   readonly isPrimary?: boolean;
   /** A fuller name, where many rows have the same label. */
   readonly name?: string;
   /** The user needs this tag, or `administrator`. */
   readonly tag?: string;
-  readonly needs?: Need | undefined;
-}
-
-/** Returns the `run` of a dialog that sends one DELETE request, unless `check` rejects. */
-export function deleting(path: string, result: string, check?: () => Promise<void>): Dialog["run"] {
-  return async () => {
-    await check?.();
-    return result + deletedBy(await send("DELETE", path));
-  };
-}
-
-const COUNT_POLL_INTERVAL_MS = 1_000;
-/** The gateway reads delayed messages to count them. */
-const DELAYED_POLL_INTERVAL_MS = 5_000;
-
-interface AtStakeProps<T> {
-  readonly path: string;
-  /** Counts the messages of the object at `path`. */
-  readonly of: (object: T) => number | null;
-  /** The action also deletes the object's delayed messages. */
-  readonly withDelayed?: boolean;
-}
-
-/** Says in an open dialog how many messages its action would delete now. */
-export function AtStake<T>({ path, of, withDelayed = false }: AtStakeProps<T>): JSX.Element {
-  // Only the RabbitMQ profile delays messages.
-  const mayDelay = useCapabilities().policies && withDelayed;
-  const { data, error } = useLive<T>(path, COUNT_POLL_INTERVAL_MS);
-  const delayed = useLive<Delayed>(mayDelay ? `${path}/delayed` : undefined, DELAYED_POLL_INTERVAL_MS);
-  const stored = data === undefined || error !== undefined ? null : of(data);
-  const unknown = data === undefined && error === undefined ? "Counting…" : "The number of messages is unknown.";
-  const isPartial = mayDelay && (delayed.error !== undefined || delayed.data?.complete !== true);
-  const total = `${isPartial ? "at least " : ""}${messages((stored ?? 0) + (delayed.data?.messages ?? 0))}`;
-  return <p aria-live="polite">{stored === null ? unknown : `At present, this would delete ${total}.`}</p>;
+  /** The user needs all of these rights. */
+  readonly needs?: readonly Need[];
 }
 
 let open: (dialog: Dialog) => void = () => undefined;
 
+/** An action that only adds something. One that deletes, moves or replaces is a `Confirm`. */
+export function Action(props: Omit<ActionProps, "isDestructive" | "stake">): JSX.Element | null {
+  return <DialogButton {...props} />;
+}
+
 /** Absent on a read-only page, and for a user who lacks the tag or the right. */
-export function Action({ label, name, tag, needs, isPrimary, ...dialog }: ActionProps): JSX.Element | null {
+export function DialogButton({ label, name, tag, needs, isPrimary, ...dialog }: ActionProps): JSX.Element | null {
   const capabilities = useCapabilities();
   const { read_only: isReadOnly, tags } = capabilities;
   if (isReadOnly || (tag !== undefined && !tags.includes(tag) && !tags.includes("administrator"))) return null;
-  if (needs !== undefined && !isPermitted(capabilities, needs)) return null;
+  if (needs?.some((need) => !isPermitted(capabilities, need))) return null;
   return (
     <button
       type="button"
@@ -93,14 +67,25 @@ export function Action({ label, name, tag, needs, isPrimary, ...dialog }: Action
 
 const currentView = (): string => location.hash.replace(/\?.*/s, "");
 
+/** A dialog belongs to the address at which it was opened. */
+interface Opened {
+  readonly dialog: Dialog;
+  readonly address: string;
+  readonly id: number;
+}
+
+let lastId = 0;
+
 /** Holds the open dialog outside the views, whose rows come and go while it runs. */
 export function Dialogs(): JSX.Element {
-  const [dialog, setDialog] = useState<Dialog>();
+  const [opened, setOpened] = useState<Opened>();
+  const [isParked, setParked] = useState(false);
   const [notice, setNotice] = useState<string>();
   const noticeView = useRef("");
-  open = (next) => {
+  open = (dialog) => {
     setNotice(undefined);
-    setDialog(next);
+    setParked(false);
+    setOpened({ dialog, address: location.hash, id: ++lastId });
   };
   const report = (result: string): void => {
     setNotice(result);
@@ -115,8 +100,27 @@ export function Dialogs(): JSX.Element {
   }, []);
   return (
     <>
-      {dialog !== undefined && <OpenDialog dialog={dialog} close={() => setDialog(undefined)} report={report} />}
+      {opened !== undefined && (
+        <OpenDialog
+          key={opened.id}
+          {...opened}
+          isParked={isParked}
+          setParked={setParked}
+          close={() => setOpened(undefined)}
+          report={report}
+        />
+      )}
       <div class="notices" aria-live="polite">
+        {opened !== undefined && isParked && (
+          <p class="notice">
+            <span>
+              “{opened.dialog.title}” was not submitted. <a href={opened.address || "#"}>Return to your entries</a>
+            </span>
+            <button type="button" onClick={() => setOpened(undefined)}>
+              Discard
+            </button>
+          </p>
+        )}
         {notice !== undefined && (
           <p class="notice">
             <span>{notice}</span>
@@ -130,14 +134,16 @@ export function Dialogs(): JSX.Element {
   );
 }
 
-interface OpenDialogProps {
-  readonly dialog: Dialog;
+interface OpenDialogProps extends Opened {
+  /** The page has left the dialog's address, and the dialog waits unseen with what was typed. */
+  readonly isParked: boolean;
+  readonly setParked: (isParked: boolean) => void;
   readonly close: () => void;
   readonly report: (result: string) => void;
 }
 
 /** Closing it stops an action that shows progress. Any other submitted action goes on, and still reports its result. */
-function OpenDialog({ dialog, close, report }: OpenDialogProps): JSX.Element {
+function OpenDialog({ dialog, address, isParked, setParked, close, report }: OpenDialogProps): JSX.Element {
   const { title, verb, isDestructive = false, children, run, next } = dialog;
   const element = useRef<HTMLDialogElement>(null);
   const ending = useRef(new AbortController());
@@ -145,14 +151,36 @@ function OpenDialog({ dialog, close, report }: OpenDialogProps): JSX.Element {
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<string>();
   const [progress, setProgress] = useState<readonly [text: string, fraction: number | undefined]>();
-  useEffect(() => {
-    element.current?.showModal();
-    return () => ending.current.abort();
-  }, []);
+  const [isEdited, setEdited] = useState(false);
+  const [hasEscaped, setEscaped] = useState(false);
+  const formElement = useRef<HTMLFormElement>(null);
+  const cancelButton = useRef<HTMLButtonElement>(null);
+  const lines = useStake(isBusy || isParked ? undefined : dialog.stake, formElement);
+  const hasUnsaved = isEdited && !isBusy;
+  useEffect(() => () => ending.current.abort(), []);
+  useLayoutEffect(() => (isParked ? element.current?.close() : element.current?.showModal()), [isParked]);
+  useLayoutEffect(() => {
+    const follow = (): void => {
+      if (hasUnsaved) setParked(location.hash !== address);
+      else if (location.hash !== address) element.current?.close();
+    };
+    const keepEntries = (event: KeyboardEvent): void => {
+      if (event.key !== "Escape" || !hasUnsaved || isParked) return;
+      event.preventDefault();
+      setEscaped(true);
+      cancelButton.current?.focus();
+    };
+    addEventListener("hashchange", follow);
+    addEventListener("keydown", keepEntries);
+    return () => {
+      removeEventListener("hashchange", follow);
+      removeEventListener("keydown", keepEntries);
+    };
+  }, [hasUnsaved, isParked]);
 
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
-    const form = new Form(new FormData(event.currentTarget as HTMLFormElement));
+    const form = new Form(event.currentTarget as HTMLFormElement);
     setBusy(true);
     setError(undefined);
     const { signal } = ending.current;
@@ -164,6 +192,7 @@ function OpenDialog({ dialog, close, report }: OpenDialogProps): JSX.Element {
     };
     try {
       result.current = await run(form, { signal, progress: onProgress });
+      setEdited(false);
       element.current?.close();
       if (next !== undefined && view === currentView()) location.hash = next;
       if (signal.aborted) report(result.current);
@@ -177,6 +206,7 @@ function OpenDialog({ dialog, close, report }: OpenDialogProps): JSX.Element {
     if (next === undefined || signal.aborted) refresh();
   };
   const onClose = (): void => {
+    if (isParked) return;
     ending.current.abort();
     close();
     if (result.current !== undefined) report(result.current);
@@ -187,7 +217,7 @@ function OpenDialog({ dialog, close, report }: OpenDialogProps): JSX.Element {
 
   return (
     <dialog ref={element} aria-labelledby="dialog-title" onClose={onClose}>
-      <form onSubmit={(event) => void submit(event)}>
+      <form ref={formElement} onSubmit={(event) => void submit(event)} onInput={() => setEdited(true)}>
         <h2 id="dialog-title">{title}</h2>
         {children}
         {progress !== undefined && (
@@ -201,12 +231,24 @@ function OpenDialog({ dialog, close, report }: OpenDialogProps): JSX.Element {
           </p>
         )}
         <div class="footer">
+          {dialog.stake !== undefined && !isBusy && (
+            <div class="stake" aria-live="polite">
+              {(lines ?? ["Counting…"]).map((line) => (
+                <p key={line}>{line}</p>
+              ))}
+            </div>
+          )}
+          {hasEscaped && hasUnsaved && <p role="status">Discard your entries? Choose Cancel to do so.</p>}
           <Trouble error={error} />
           <div class="actions end">
-            <button type="button" onClick={() => element.current?.close()}>
+            <button type="button" ref={cancelButton} onClick={() => element.current?.close()}>
               {progress !== undefined ? "Stop" : isBusy ? "Hide" : "Cancel"}
             </button>
-            <button type="submit" class={isDestructive ? "primary danger" : "primary"} disabled={isBusy}>
+            <button
+              type="submit"
+              class={isDestructive ? "primary danger" : "primary"}
+              disabled={isBusy || (dialog.stake !== undefined && lines === undefined)}
+            >
               {verb}
             </button>
           </div>

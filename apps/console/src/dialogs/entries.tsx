@@ -22,7 +22,6 @@ interface EntriesProps {
 
 interface Entry extends Row {
   readonly id: number;
-  readonly known: Key | undefined;
   readonly isNew?: true;
 }
 
@@ -130,7 +129,7 @@ function EntryFields({ entry: { name, type, text, known, isNew }, noun, change, 
           placeholder="name"
           required={isNew}
           value={name}
-          onInput={({ currentTarget }) => change({ name: currentTarget.value })}
+          onInput={({ currentTarget }) => change({ name: currentTarget.value, hasTypedName: true })}
         />
       )}
       <div class="value">

@@ -1,17 +1,27 @@
 /** The fields of dialogs, and the reading of what was entered. */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useId } from "preact/hooks";
-import { fromRows } from "./rows.ts";
+import { fromRows, toNumber } from "./rows.ts";
 
 export class Form {
   readonly #data: FormData;
 
-  constructor(data: FormData) {
-    this.#data = data;
+  /** Trims what was typed into a line of text, because a pasted name often has a space at its end. */
+  constructor(form: HTMLFormElement) {
+    this.#data = new FormData(form);
+    for (const { name, value, defaultValue } of form.querySelectorAll<HTMLInputElement>(
+      "input[type=text][name]:enabled",
+    ))
+      if (value !== defaultValue) this.#data.set(name, value.trim());
   }
 
   text(name: string): string {
     return String(this.#data.get(name) ?? "");
+  }
+
+  /** Undefined for an empty field. @throws Error */
+  number(name: string): number | undefined {
+    return this.text(name) === "" ? undefined : toNumber(name, this.text(name));
   }
 
   flag(name: string): boolean {
@@ -67,12 +77,27 @@ export function Field(props: FieldProps): JSX.Element {
           ))}
         </select>
       ) : rows === undefined ? (
-        <input {...typed} type={type as "text"} min={props.range?.[0]} max={props.range?.[1]} />
+        <input
+          {...typed}
+          {...(isRequired && !isFixed && type === "text" && { pattern: ".*\\S.*", title: "Enter more than spaces." })}
+          type={type as "text"}
+          min={props.range?.[0]}
+          max={props.range?.[1]}
+        />
       ) : (
         <textarea {...typed} rows={rows} />
       )}
       {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
     </div>
+  );
+}
+
+/** Fields that apply to one choice. While another is chosen they keep what was typed, but are not submitted. */
+export function Variant({ isChosen, children }: { isChosen: boolean; children: ComponentChildren }): JSX.Element {
+  return (
+    <fieldset class="variant" hidden={!isChosen} disabled={!isChosen}>
+      {children}
+    </fieldset>
   );
 }
 

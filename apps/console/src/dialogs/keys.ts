@@ -150,7 +150,11 @@ const OF_SOURCES: Keys = {
 const OF_TARGETS: Keys = {
   RequiresDuplicateDetection: flag("Duplicate detection", "This cannot be changed later."),
   DuplicateDetectionHistoryTimeWindow: text("Duplicate window", "PT10M", "Write PT10M for 10 minutes."),
-  MaxSizeInMegabytes: number("Max size in MB", "1024"),
+  MaxSizeInMegabytes: number(
+    "Max size in MB",
+    "1024",
+    "A partitioned entity gets 16 times a size of 1024 to 5120, as in Azure.",
+  ),
   MaxMessageSizeInKilobytes: number("Max message size in KB", "256"),
 };
 

@@ -1,15 +1,22 @@
 /** The actions that send messages back, move them elsewhere or delete them, with a progress bar. */
 import type { JSX } from "preact";
-import { type MoveProgress as Progress, postWithProgress } from "../api/api.ts";
-import type { Need } from "../api/capabilities.ts";
+import { useState } from "preact/hooks";
+import { get, type MoveProgress as Progress, postWithProgress, type SelectionCount } from "../api/api.ts";
+import { isPermitted, type Need, useCapabilities } from "../api/capabilities.ts";
 import { count, messages } from "../words.ts";
-import { Action, type Running } from "./action.tsx";
-import { Field, type Form } from "./fields.tsx";
+import type { Running } from "./action.tsx";
+import type { Stake } from "./at-stake.ts";
+import { Confirm } from "./confirm.tsx";
+import { Field, type Form, Variant } from "./fields.tsx";
 
 /** A queue or a Service Bus entity. */
 export interface Source {
   /** Its path in the API. */
   readonly path: string;
+  /** Names it: `the queue orders`. */
+  readonly what: string;
+  /** Rejects if it was deleted and created again since the page has shown it. */
+  readonly check: () => Promise<void>;
   readonly isServiceBus: boolean;
   /** Absent for Service Bus. */
   readonly vhost?: string;
@@ -17,19 +24,31 @@ export interface Source {
   readonly listed: number | null;
   /** Says where the messages are that the list leaves out, if there are any. */
   readonly elsewhere?: string | undefined;
-  /** Its messages can only be read: a stream queue, or a topic. */
+  /** Its messages can only be read, as in a stream queue. */
   readonly isFixed: boolean;
+  /** Its messages can only be deleted: a topic has only scheduled ones. */
+  readonly isTopic?: boolean;
   /** The link to a queue or entity that has dead-lettered a message. */
   readonly linkToOrigin: (origin: string) => string;
 }
 
-/** A move publishes its copies. */
-export const needToMove = ({ vhost }: Source): Need | undefined => (vhost === undefined ? undefined : [vhost, "write"]);
+/** A move publishes its copies: to a queue, through the default exchange. Without an exchange, any one will do. */
+export function needsToMove({ vhost }: Source, exchange?: string): readonly Need[] {
+  return vhost === undefined ? [] : [[vhost, "write", exchange]];
+}
+
+/** The fields of the API's selection. */
+type Selection = Readonly<Record<string, string | boolean | readonly number[]>>;
+
+export function countSelected({ path }: Source, selection: Selection): Promise<SelectionCount> {
+  return get(
+    `${path}/count?${new URLSearchParams(Object.entries(selection).map(([key, value]) => [key, `${value}`]))}`,
+  );
+}
 
 interface MoveProps {
   readonly source: Source;
-  /** The fields of the API's selection. */
-  readonly selection: object;
+  readonly selection: Selection;
   /** Names the selection: `the selected messages`. */
   readonly what: string;
   /** Follows the verbs on the buttons: `all`. */
@@ -39,46 +58,80 @@ interface MoveProps {
   readonly mayDelete?: boolean;
 }
 
+const SERVICE_BUS_DELETION = "This includes the scheduled, deferred and locked messages that match.";
+const SERVICE_BUS_MOVE = "Locked and scheduled messages stay.";
+
 export function MoveActions(props: MoveProps): JSX.Element {
   const { source, selection, what, suffix, back, mayDelete = true } = props;
-  const common = (verb: string): { label: string; name: string; verb: string; title: string } => {
+  // An open dialog keeps the functions of one rendering, and so this variable.
+  let shown: SelectionCount | undefined;
+  const common = (verb: string) => {
     const label = suffix === undefined ? verb : `${verb} ${suffix}`;
-    return { label, name: suffix === undefined ? `${verb} ${what}` : label, verb, title: `${verb} ${what}?` };
+    const stake = async (): Promise<Stake> => {
+      shown = await countSelected(source, selection);
+      return [
+        `At present, this would ${verb.toLowerCase()} ${shown.complete ? "" : "at least "}${messages(shown.messages)}.`,
+        !shown.complete && `Only the first ${messages(shown.scanned)} were counted. The action applies to all.`,
+        source.isServiceBus &&
+          !("looping" in selection) &&
+          (verb === "Delete" ? SERVICE_BUS_DELETION : SERVICE_BUS_MOVE),
+      ];
+    };
+    const name = suffix === undefined ? `${verb} ${what}` : label;
+    return { label, name, verb, what: `${what} in ${source.what}`, stake, check: source.check };
   };
-  const move = (target: object, running: Running): Promise<string> =>
-    transfer(`${source.path}/move`, { ...selection, ...target }, "Moved", running);
+  /** Takes no more messages than the dialog has counted, however many have arrived since. */
+  const run = async (route: string, target: object, verb: string, running: Running): Promise<string> => {
+    const most = shown?.complete === true && !("sequences" in selection) ? shown.messages : undefined;
+    if (most === 0) return `${verb} ${messages(0)}.`;
+    return await transfer(`${source.path}/${route}`, { ...selection, ...target, count: most }, verb, running);
+  };
   return (
     <div class="actions">
       {back !== undefined && (
-        <Action {...common("Send back")} needs={needToMove(source)} run={(_, running) => move({}, running)}>
-          <p>The messages return to {back}. No other queue receives a copy.</p>
-        </Action>
-      )}
-      <Action {...common("Move")} needs={needToMove(source)} run={(form, running) => move(targetOf(form), running)}>
-        {source.isServiceBus ? (
-          <Field name="target" label="Target" hint="A queue, a topic, or topic/Subscriptions/name." isRequired />
-        ) : (
-          <>
-            <Field name="kind" label="To" options={["queue", "exchange"]} />
-            <Field name="target" label="Target" isRequired />
-            <Field
-              name="key"
-              label="Routing key"
-              hint="Applies only to an exchange. Leave empty to keep each message's key."
-            />
-          </>
-        )}
-      </Action>
-      {mayDelete && (
-        <Action
-          {...common("Delete")}
-          isDestructive
-          run={(_, running) => transfer(`${source.path}/discard`, selection, "Deleted", running)}
+        <Confirm
+          {...common("Send back")}
+          needs={needsToMove(source, "amq.default")}
+          run={(_, running) => run("move", {}, "Moved", running)}
         >
+          <p>The messages return to {back}. No other queue receives a copy.</p>
+        </Confirm>
+      )}
+      {source.isTopic !== true && (
+        <Confirm
+          {...common("Move")}
+          needs={needsToMove(source)}
+          run={(form, running) => run("move", targetOf(form), "Moved", running)}
+        >
+          {source.isServiceBus ? (
+            <Field name="target" label="Target" hint="A queue, a topic, or topic/Subscriptions/name." isRequired />
+          ) : (
+            <TargetFields source={source} />
+          )}
+        </Confirm>
+      )}
+      {mayDelete && (
+        <Confirm {...common("Delete")} isDestructive run={(_, running) => run("discard", {}, "Deleted", running)}>
           <p>This cannot be undone.</p>
-        </Action>
+        </Confirm>
       )}
     </div>
+  );
+}
+
+function TargetFields({ source }: { readonly source: Source }): JSX.Element {
+  const capabilities = useCapabilities();
+  const reachesQueues = needsToMove(source, "amq.default").every((need) => isPermitted(capabilities, need));
+  const kinds = reachesQueues ? ["queue", "exchange"] : ["exchange"];
+  const [kind, setKind] = useState(kinds[0]);
+  return (
+    <>
+      <Field name="kind" label="To" options={kinds} onChoice={setKind} />
+      <Field name="target" label="Target" isRequired />
+      <Variant isChosen={kind === "exchange"}>
+        <Field name="key" label="Routing key" hint="Leave empty to keep each message's key." />
+      </Variant>
+    </>
   );
 }
 

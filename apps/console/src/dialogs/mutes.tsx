@@ -6,7 +6,7 @@ import { findIn } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, Table } from "../components/table.tsx";
 import { duration } from "../words.ts";
-import { Action, deleting } from "./action.tsx";
+import { Action } from "./action.tsx";
 import { Field } from "./fields.tsx";
 
 const POLL_INTERVAL_MS = 10_000;
@@ -45,10 +45,10 @@ function MuteAction({
       verb="Mute"
       tag="policymaker"
       run={async (form) => {
-        const minutes = form.text("minutes");
+        const minutes = form.number("minutes");
         const pattern = form.text("pattern");
         const [ofType, names] = pattern === "" ? [type, name] : [`${type}-pattern`, pattern];
-        const [muted, after] = [form.text("kind"), minutes === "" ? null : 60 * Number(minutes)];
+        const [muted, after] = [form.text("kind"), minutes === undefined ? null : 60 * minutes];
         const earlier = await findIn(pathOf("mutes", vhost), { type: ofType, name: names, kind: muted });
         await send("PUT", pathOf("mutes", vhost, ofType, names, muted), { after });
         const period = after === null ? "" : ` It still warns after ${duration(1000 * after)}.`;
@@ -115,7 +115,10 @@ const COLUMNS: readonly Column<Mute>[] = [
       title={`Unmute ${kind} for the ${type} ${name}`}
       verb="Unmute"
       tag="policymaker"
-      run={deleting(pathOf("mutes", vhost, type, name, kind), `Unmuted ${kind} for the ${type} ${name}.`)}
+      run={async () => {
+        await send("DELETE", pathOf("mutes", vhost, type, name, kind));
+        return `Unmuted ${kind} for the ${type} ${name}.`;
+      }}
     />
   )),
 ];

@@ -2,12 +2,12 @@
 import type { JSX } from "preact";
 import type { Message } from "../api/api.ts";
 import { formatJson } from "../format-json.ts";
-import { Action } from "./action.tsx";
+import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field, type Form } from "./fields.tsx";
 import { MESSAGE_PROPERTIES, SERVICE_BUS_PROPERTIES } from "./keys.ts";
 import { fitsTextArea, withLineBreaksOf } from "./line-breaks.ts";
-import { needToMove, type Source, transfer } from "./move.tsx";
+import { countSelected, needsToMove, type Source, transfer } from "./move.tsx";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -44,12 +44,19 @@ export function Repair({ message, source }: { readonly message: Message; readonl
     };
   };
   return (
-    <Action
+    <Confirm
       label="Edit and send"
       name={`Edit and send message ${sequence}`}
-      title={`Edit message ${sequence}`}
+      heading="Edit"
+      what={`message ${sequence} in ${source.what}`}
+      stake={async () => [
+        (await countSelected(source, { sequences: [sequence] })).messages > 0
+          ? "At present, this would replace 1 message."
+          : "The message was not found. A consumer may have taken it.",
+      ]}
+      check={source.check}
       verb="Send"
-      needs={needToMove(source)}
+      needs={needsToMove(source, "amq.default")}
       run={async (form, running) => transfer(`${source.path}/repair`, await toRequest(form), "Repaired", running)}
     >
       <Field
@@ -80,7 +87,7 @@ export function Repair({ message, source }: { readonly message: Message; readonl
         value={headers}
         other={source.isServiceBus ? "property" : "header"}
       />
-    </Action>
+    </Confirm>
   );
 }
 

@@ -2,7 +2,7 @@
  * Converts between an object and the rows in which a form edits it. A row that the user leaves alone keeps its exact
  * value.
  */
-import type { ValueType } from "./keys.ts";
+import type { Key, ValueType } from "./keys.ts";
 
 export interface Row {
   readonly name: string;
@@ -10,6 +10,9 @@ export interface Row {
   readonly text: string;
   /** The value before any edit of the text or the type. */
   readonly original?: unknown;
+  /** Set for an offered key. Its text is a name or a setting, and is trimmed. */
+  readonly known?: Key | undefined;
+  readonly hasTypedName?: true;
 }
 
 const TYPES: Readonly<Record<string, ValueType>> = { string: "text", number: "number", boolean: "boolean" };
@@ -26,24 +29,36 @@ export function toRows(object: object): Row[] {
 export function fromRows(rows: readonly Row[]): Record<string, unknown> {
   const values = new Map<string, unknown>();
   for (const row of rows) {
-    if (values.has(row.name)) throw new Error(`${row.name} is given twice: remove one.`);
-    values.set(row.name, row.original === undefined ? toValue(row) : row.original);
+    const name = row.hasTypedName ? row.name.trim() : row.name;
+    if (values.has(name)) throw new Error(`${name} is given twice: remove one.`);
+    values.set(name, row.original === undefined ? toValue(row) : row.original);
   }
   return Object.fromEntries(values);
 }
 
-function toValue({ name, type, text }: Row): unknown {
-  if (type === "text") return text;
+/** @throws Error that names the field */
+export function toNumber(name: string, typed: string): number {
+  const text = typed.trim();
+  // Many countries write thousands with a point.
+  if (/^[+-]?[1-9]\d{0,2}([.,]\d{3})+$/.test(text)) {
+    const decimal = /^[^.,]+\.\d+$/.test(text) ? `, or ${text}0 for a decimal` : "";
+    throw new Error(
+      `${name} must be a number, and ${text} is ambiguous: write ${text.replace(/[.,]/g, "")}${decimal}.`,
+    );
+  }
+  if (text !== "" && Number.isFinite(Number(text))) return Number(text);
+  throw new Error(`${name} must be a number.`);
+}
+
+function toValue({ name, type, text, known }: Row): unknown {
+  if (type === "text") return known ? text.trim() : text;
   if (type === "time") return new Date(text).toUTCString();
   const rounded = text
     .match(STRINGS_AND_NUMBERS)
     ?.find((token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)));
   if (rounded !== undefined)
     throw new Error(`${rounded} in ${name} would be rounded: enter it as text, or use a smaller number.`);
-  if (type === "number") {
-    if (text.trim() !== "" && Number.isFinite(Number(text))) return Number(text);
-    throw new Error(`${name} must be a number.`);
-  }
+  if (type === "number") return toNumber(name, text);
   try {
     return JSON.parse(text);
   } catch (error) {

@@ -1,12 +1,14 @@
 /** The dialogs that create and edit Service Bus entities and rules, and send messages. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Entity, get, pathOf, type Rule, send } from "../api/api.ts";
-import { checkUnchanged, find } from "../api/changes.ts";
+import { type Entity, type EntityDetails, get, pathOf, type Rule, send } from "../api/api.ts";
+import { checkInstance, checkUnchanged, find } from "../api/changes.ts";
 import { Action } from "./action.tsx";
+import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
-import { Check, Field, type Form } from "./fields.tsx";
+import { Check, Field, type Form, Variant } from "./fields.tsx";
 import { CORRELATION_FIELDS, ENTITY_PROPERTIES, type Keys, SEND_PROPERTIES } from "./keys.ts";
+import { entityEditStake, ruleStake } from "./stakes/servicebus.ts";
 
 /** The longest time span of .NET. */
 const NEVER = "P10675199DT2H48M5.4775807S";
@@ -18,7 +20,7 @@ export function describeProperty(value: string): string {
 }
 
 /** The entity's properties that differ from those that the form began with. */
-function readProperties(form: Form, shown: Readonly<Record<string, unknown>> = {}): object {
+function readProperties(form: Form, shown: Readonly<Record<string, unknown>> = {}): Record<string, unknown> {
   const changed = Object.entries(form.object("properties")).filter(([key, value]) => value !== shown[key]);
   return Object.fromEntries(
     changed.map(([key, value]) => [key, value === "never" && MAY_BE_NEVER.includes(key) ? NEVER : value]),
@@ -55,12 +57,16 @@ function EntityFields({ isSubscription }: { readonly isSubscription: boolean }):
   return (
     <>
       {!isSubscription && <Field name="kind" label="Kind" options={["queue", "topic"]} onChoice={setKind} />}
-      <Entries key={kind} name="properties" label="Properties" keys={ENTITY_PROPERTIES[kind as Entity["kind"]]} />
+      {(isSubscription ? (["subscription"] as const) : (["queue", "topic"] as const)).map((each) => (
+        <Variant key={each} isChosen={each === kind}>
+          <Entries name="properties" label="Properties" keys={ENTITY_PROPERTIES[each]} />
+        </Variant>
+      ))}
     </>
   );
 }
 
-export function EditEntity({ entity }: { readonly entity: Entity }): JSX.Element {
+export function EditEntity({ entity }: { readonly entity: EntityDetails }): JSX.Element {
   const { name, kind, properties } = entity;
   // Whether an entity requires sessions or duplicate detection cannot change.
   const keys = Object.entries(ENTITY_PROPERTIES[kind]).filter(([key]) => !key.startsWith("Requires"));
@@ -73,9 +79,12 @@ export function EditEntity({ entity }: { readonly entity: Entity }): JSX.Element
     }),
   );
   return (
-    <Action
+    <Confirm
       label="Edit"
-      title={`Edit ${name}`}
+      heading="Edit"
+      what={`the ${kind} ${name}`}
+      stake={async (form) => entityEditStake(name, readProperties(form, shown))}
+      check={() => checkInstance(`the ${kind} ${name}`, pathOf("servicebus", name), entity)}
       verb="Save"
       tag="administrator"
       run={async (form) => {
@@ -89,17 +98,19 @@ export function EditEntity({ entity }: { readonly entity: Entity }): JSX.Element
       }}
     >
       <Entries name="properties" label="Properties" keys={Object.fromEntries(keys)} value={shown} keepsEntries />
-    </Action>
+    </Confirm>
   );
 }
 
 export function EditRule({ subscription, rule }: { readonly subscription: string; readonly rule?: Rule }): JSX.Element {
   const title = rule === undefined ? "New rule" : `Edit the rule ${rule.name}`;
   return (
-    <Action
+    <Confirm
       label={rule === undefined ? title : "Edit"}
       name={title}
-      title={title}
+      heading={rule === undefined ? "New" : "Edit"}
+      what={`${rule === undefined ? "rule" : `the rule ${rule.name}`} of ${subscription}`}
+      stake={() => ruleStake(subscription, rule?.name ?? "", /* isDeletion */ false)}
       verb="Save"
       tag="administrator"
       run={async (form) => {
@@ -121,7 +132,7 @@ export function EditRule({ subscription, rule }: { readonly subscription: string
         value={rule?.action}
         hint="Optional, such as SET priority = 'high'"
       />
-    </Action>
+    </Confirm>
   );
 }
 
@@ -146,7 +157,7 @@ function FilterFields({ filter }: Partial<Pick<Rule, "filter">>): JSX.Element {
         options={["SQL", "correlation"]}
         onChoice={setKind}
       />
-      {kind === NO_FILTER ? null : kind === "SQL" ? (
+      <Variant isChosen={kind === "SQL"}>
         <Field
           name="filter"
           label="SQL filter"
@@ -155,17 +166,11 @@ function FilterFields({ filter }: Partial<Pick<Rule, "filter">>): JSX.Element {
           hint="For example, amount > 100"
           isRequired
         />
-      ) : (
-        <>
-          <Entries name="fields" label="Properties that must be equal" keys={CORRELATION_FIELDS} value={fields} />
-          <Entries
-            name="headers"
-            label="Application properties that must be equal"
-            value={properties}
-            other="property"
-          />
-        </>
-      )}
+      </Variant>
+      <Variant isChosen={kind === "correlation"}>
+        <Entries name="fields" label="Properties that must be equal" keys={CORRELATION_FIELDS} value={fields} />
+        <Entries name="headers" label="Application properties that must be equal" value={properties} other="property" />
+      </Variant>
     </>
   );
 }

@@ -1,12 +1,13 @@
 /** The dialogs that declare queues and exchanges, bind them, and publish. */
-import type { ComponentChildren, JSX } from "preact";
+import type { JSX } from "preact";
 import { type Binding, pathOf, send } from "../api/api.ts";
-import type { Need } from "../api/capabilities.ts";
 import { checkUnchanged, find, findIn } from "../api/changes.ts";
-import { Action, deleting } from "./action.tsx";
+import { Action } from "./action.tsx";
+import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field } from "./fields.tsx";
 import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, MESSAGE_PROPERTIES, QUEUE_ARGUMENTS } from "./keys.ts";
+import { bindingStake } from "./stakes/topology.ts";
 
 const EXCHANGE_TYPES = ["direct", "topic", "fanout", "headers", "x-consistent-hash", "x-delayed-message"];
 
@@ -17,7 +18,7 @@ export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element
       isPrimary
       title="Declare a queue"
       verb="Declare"
-      needs={[vhost, "configure"]}
+      needs={[[vhost, "configure"]]}
       run={async (form) => {
         const type = form.text("type") === "default" ? {} : { "x-queue-type": form.text("type") };
         const path = pathOf("queues", vhost, form.text("name"));
@@ -46,7 +47,7 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
       isPrimary
       title="Declare an exchange"
       verb="Declare"
-      needs={[vhost, "configure"]}
+      needs={[[vhost, "configure"]]}
       run={async (form) => {
         const path = pathOf("exchanges", vhost, form.text("name"));
         checkUnchanged(`exchange ${form.text("name")}`, undefined, await find(path));
@@ -77,7 +78,10 @@ export function Bind({ vhost, source, queue }: { vhost: string; source?: string;
       label="Add binding"
       title={queue === undefined ? `Bind to the exchange ${source}` : `Bind the queue ${queue}`}
       verb="Bind"
-      needs={[vhost, "write", queue]}
+      needs={[
+        [vhost, "write", queue],
+        [vhost, "read", source],
+      ]}
       run={async (form) => {
         const kind = form.text("kind") === "exchange" ? "e" : "q";
         const path = pathOf("bindings", vhost, "e", source ?? form.text("other"), kind, queue ?? form.text("other"));
@@ -100,19 +104,26 @@ export function Unbind({ vhost, binding }: { readonly vhost: string; readonly bi
   const { source, destination, destination_type: type, routing_key: key, properties_key: id } = binding;
   if (source === "") return null;
   return (
-    <Action
+    <Confirm
       label="Unbind"
       name={`Unbind ${destination} from ${source} for the key ${key}`}
-      title={`Unbind ${destination} from ${source}?`}
+      what={`${destination} from ${source}`}
+      stake={() => bindingStake(vhost, binding)}
       verb="Unbind"
-      needs={[vhost, "write", destination]}
+      needs={[
+        [vhost, "write", destination],
+        [vhost, "read", source],
+      ]}
       isDestructive
-      run={deleting(pathOf("bindings", vhost, "e", source, type.charAt(0), destination, id), "Removed the binding.")}
+      run={async () => {
+        await send("DELETE", pathOf("bindings", vhost, "e", source, type.charAt(0), destination, id));
+        return "Removed the binding.";
+      }}
     >
       <p>
         The {type} will no longer receive messages through the binding key “{key}”.
       </p>
-    </Action>
+    </Confirm>
   );
 }
 
@@ -124,7 +135,7 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
       isPrimary
       title={`Publish to ${queue ?? exchange}`}
       verb="Publish"
-      needs={[vhost, "write", exchange]}
+      needs={[[vhost, "write", exchange]]}
       run={async (form) => {
         const [headers, properties] = [form.object("headers"), form.object("properties")];
         if ("headers" in properties) throw new Error("Enter headers in their own fields.");
@@ -145,39 +156,6 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
       <Check name="base64" label="Decode from base64" />
       <Entries name="properties" label="Properties" keys={MESSAGE_PROPERTIES} other="property" />
       <Entries name="headers" label="Headers" other="header" />
-    </Action>
-  );
-}
-
-interface RemoveProps {
-  /** The object to remove, such as `the queue orders`. */
-  readonly what: string;
-  readonly path: string;
-  /** A warning that says what else is lost. */
-  readonly warning?: string;
-  /** Rejects if the path no longer leads to the object that the page has shown. */
-  readonly check?: () => Promise<void>;
-  readonly label?: string;
-  readonly next?: string;
-  readonly tag?: string;
-  readonly needs?: Need;
-  readonly children?: ComponentChildren;
-}
-
-/** Deletes whatever the API has at a path, after a confirmation. */
-export function Remove({ what, path, warning = "", check, label, children, ...others }: RemoveProps): JSX.Element {
-  return (
-    <Action
-      {...others}
-      label={label ?? "Delete"}
-      name={label ?? `Delete ${what}`}
-      title={`Delete ${what}?`}
-      verb="Delete"
-      isDestructive
-      run={deleting(path, `Deleted ${what}.`, check)}
-    >
-      <p>{warning} This cannot be undone.</p>
-      {children}
     </Action>
   );
 }

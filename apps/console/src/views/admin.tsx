@@ -7,9 +7,11 @@ import { useCapabilities } from "../api/capabilities.ts";
 import { checkUnchanged, findIn, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section, Table } from "../components/table.tsx";
-import { Action, AtStake } from "../dialogs/action.tsx";
+import { Action } from "../dialogs/action.tsx";
+import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Checks, Field } from "../dialogs/fields.tsx";
-import { Remove } from "../dialogs/topology-actions.tsx";
+import { accessStake, revocationStake } from "../dialogs/stakes/clients.ts";
+import { vhostStake } from "../dialogs/stakes/topology.ts";
 import { linkTo } from "../route.ts";
 import { Limits, TopicPermissions } from "./restrictions.tsx";
 
@@ -23,6 +25,8 @@ type Permission = Readonly<Record<"user" | "vhost" | (typeof RIGHTS)[number], st
 const USERS = "users?columns=name,tags";
 const NO_NAMES = "^$";
 const RIGHTS = ["configure", "write", "read"] as const;
+
+const LOGIN_TAGS = ["management", "policymaker", "monitoring", "administrator"];
 
 const TAGS: ReadonlyMap<string, string> = new Map([
   ["management", "may log in to this page"],
@@ -49,12 +53,21 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
   const userColumns: readonly Column<User>[] = [
     { title: "Name", cell: ({ name }) => name },
     { title: "Tags", cell: ({ tags }) => tags.join(", ") },
-    actionsColumn((user) => (
-      <div class="actions">
-        <EditUser user={user} />
-        <Remove what={`the user ${user.name}`} path={pathOf("users", user.name)} />
-      </div>
-    )),
+    // Only commands change a protected user.
+    actionsColumn(
+      (user) =>
+        !user.tags.includes("protected") && (
+          <div class="actions">
+            <EditUser user={user} />
+            <Remove
+              what={`the user ${user.name}`}
+              path={pathOf("users", user.name)}
+              shown={user}
+              stake={() => revocationStake(user.name)}
+            />
+          </div>
+        ),
+    ),
   ];
   const permissionColumns: readonly Column<Permission>[] = [
     { title: "User", cell: ({ user }) => user },
@@ -68,6 +81,8 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
         <Remove
           what={`the access of ${each.user} to ${each.vhost}`}
           path={pathOf("permissions", each.vhost, each.user)}
+          shown={each}
+          stake={() => revocationStake(each.user, each.vhost)}
         />
       </div>
     )),
@@ -101,13 +116,22 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
 function EditUser({ user }: { readonly user?: User }): JSX.Element {
   const title = user === undefined ? "New user" : `Edit the user ${user.name}`;
   return (
-    <Action
+    <Confirm
       label={user === undefined ? title : "Edit"}
       name={title}
       isPrimary={user === undefined}
-      title={title}
+      heading={user === undefined ? "New" : "Edit"}
+      what={user === undefined ? "user" : `the user ${user.name}`}
+      stake={async () =>
+        user === undefined ? ["A new user has no access until you grant it."] : accessStake(user.name)
+      }
       verb="Save"
+      tag="administrator"
       run={async (form) => {
+        if (form.text("name").includes(":") && form.list("tags").some((tag) => LOGIN_TAGS.includes(tag)))
+          throw new Error(
+            "A user whose name has a colon cannot log in over HTTP: choose another name, or no such tag.",
+          );
         const password = form.text("password") === "" ? {} : { password: form.text("password") };
         await save<User>(pathOf("users", form.text("name")), { tags: form.list("tags"), ...password }, (present) =>
           checkUnchanged(`user ${form.text("name")}`, user?.tags, present?.tags),
@@ -125,7 +149,7 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
       />
       <Checks name="tags" label="Tags" options={TAGS} checked={user?.tags ?? []} />
       <p>An application needs no tag, only access to a virtual host.</p>
-    </Action>
+    </Confirm>
   );
 }
 
@@ -140,11 +164,14 @@ function EditPermission({ permission, ...choices }: EditPermissionProps): JSX.El
   const title =
     permission === undefined ? "Grant access" : `Edit the access of ${permission.user} to ${permission.vhost}`;
   return (
-    <Action
+    <Confirm
       label={permission === undefined ? title : "Edit"}
       name={title}
-      title={title}
+      heading={permission === undefined ? "Grant" : "Edit"}
+      what={permission === undefined ? "access" : `the access of ${permission.user} to ${permission.vhost}`}
+      stake={(form) => accessStake(form.text("user"), form.text("vhost"))}
       verb="Save"
+      tag="administrator"
       run={async (form) => {
         const [user, vhost] = [form.text("user"), form.text("vhost")];
         const shown = choices.granted.find((each) => each.user === user && each.vhost === vhost);
@@ -157,11 +184,15 @@ function EditPermission({ permission, ...choices }: EditPermissionProps): JSX.El
       }}
     >
       <PermissionFields {...choices} />
-    </Action>
+      <p>
+        As in RabbitMQ, the right to read a queue includes purging it, and a user with the tag management can list all
+        queues and exchanges of the virtual host, whatever these patterns are.
+      </p>
+    </Confirm>
   );
 }
 
-/** Shows the present rights of the chosen user in the chosen virtual host. */
+/** Shows the present rights of the chosen user in the chosen virtual host, except in a field that was typed in. */
 function PermissionFields({ users, vhosts, granted }: EditPermissionProps): JSX.Element {
   const [user, setUser] = useState(users[0]);
   const [vhost, setVhost] = useState(vhosts[0]);
@@ -172,7 +203,7 @@ function PermissionFields({ users, vhosts, granted }: EditPermissionProps): JSX.
       <Field name="vhost" label="Virtual host" options={vhosts} onChoice={setVhost} />
       {RIGHTS.map((right) => (
         <Field
-          key={JSON.stringify([right, present])}
+          key={right}
           name={right}
           label={right.replace(/./, (letter) => letter.toUpperCase())}
           value={present?.[right] ?? NO_NAMES}
@@ -193,13 +224,10 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
           <Remove
             what={`the virtual host ${name}`}
             path={pathOf("vhosts", name)}
-            warning="All its queues and messages will be deleted."
-          >
-            <AtStake
-              path={pathOf("vhosts", name)}
-              of={({ messages }: { readonly messages?: number }) => messages ?? null}
-            />
-          </Remove>
+            stake={() => vhostStake(name)}
+            warning="All its queues and messages will be deleted, and its connections closed."
+            tag="administrator"
+          />
         ),
     ),
   ];
@@ -212,6 +240,7 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
             isPrimary
             title="New virtual host"
             verb="Create"
+            tag="administrator"
             run={async (form) => {
               const name = form.text("name");
               checkUnchanged(`virtual host ${name}`, undefined, await findIn("vhosts?columns=name", { name }));

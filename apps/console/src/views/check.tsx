@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { Finding } from "../api/api.ts";
 import { useLive } from "../api/live.ts";
-import { type Column, LiveTable } from "../components/table.tsx";
+import { type Column, LiveTable, Prose } from "../components/table.tsx";
 
 const STATES = ["failed", "warning", "ok"] as const;
 const BADGES = { failed: "badge bad", warning: "badge warn", ok: "badge good" } as const;
@@ -10,7 +10,15 @@ const BADGES = { failed: "badge bad", warning: "badge warn", ok: "badge good" } 
 const COLUMNS: readonly Column<Finding>[] = [
   { title: "Subject", cell: ({ what }) => what },
   { title: "State", cell: ({ state }) => <span class={BADGES[state]}>{state}</span> },
-  { title: "Finding", isWide: true, cell: ({ text }) => <span class="long">{text}</span> },
+  {
+    title: "Finding",
+    isWide: true,
+    cell: ({ text }) => (
+      <span class="long">
+        <Prose text={text} />
+      </span>
+    ),
+  },
 ];
 
 export function Check(): JSX.Element {

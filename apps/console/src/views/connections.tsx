@@ -1,13 +1,15 @@
 /** The lists of connections and channels, and one connection with its channels. */
 
 import type { JSX } from "preact";
-import { type Channel, type Connection, pathOf } from "../api/api.ts";
+import { type Channel, type Connection, pathOf, send } from "../api/api.ts";
+import { useCapabilities } from "../api/capabilities.ts";
 import { useLive } from "../api/live.ts";
 import { IN_AND_OUT, isOfAll, rateColumn, totalOf, UNACKED, vhostColumn } from "../components/columns.tsx";
 import { type Line, LiveRates, UNROUTABLE } from "../components/history.tsx";
 import { ConnectionLink } from "../components/links.tsx";
 import { Absent, type Column, Facts, List, LiveTable, numberColumn, Trouble } from "../components/table.tsx";
-import { Action, deleting } from "../dialogs/action.tsx";
+import { Confirm } from "../dialogs/confirm.tsx";
+import { connectionStake } from "../dialogs/stakes/clients.ts";
 import { linkTo, type Route } from "../route.ts";
 import { count, duration } from "../words.ts";
 
@@ -115,6 +117,7 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
   const path = pathOf("connections", name);
   const live = useLive<Connection>(path, 5_000);
   const { data, error } = live;
+  const me = useCapabilities().user;
   const channels = useLive<readonly Channel[]>(`${path}/channels`, 2_000);
   if (data === undefined) return <Absent what={`connection ${name}`} live={live} />;
   const { user, protocol, node, connected_at: since, client_properties: properties } = data;
@@ -124,19 +127,24 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
       <div class="tools">
         <State connection={data} />
         <div class="actions end">
-          <Action
+          <Confirm
             label="Close connection"
-            title={`Close the connection of ${data.user_provided_name ?? user}?`}
+            what={`the connection of ${data.user_provided_name ?? user} from ${name.replace(/ -> .*/, "")}`}
+            stake={() => connectionStake(name)}
+            {...(user !== me && { tag: "administrator" })}
             verb="Close"
             isDestructive
             next={linkTo("connections", vhost)}
-            run={deleting(path, "Closed the connection.")}
+            run={async () => {
+              await send("DELETE", path);
+              return "Closed the connection.";
+            }}
           >
             <p>Its unacknowledged messages are requeued, and its exclusive queues are deleted.</p>
             {protocol === "AMQP 1.0" && (
               <p>Messages that a Service Bus SDK has locked return only when their locks expire.</p>
             )}
-          </Action>
+          </Confirm>
         </div>
       </div>
       <Facts

@@ -6,15 +6,16 @@ import { useCapabilities } from "../api/capabilities.ts";
 import { deletedBy } from "../api/changes.ts";
 import { failureOf } from "../api/live.ts";
 import { Trouble } from "../components/table.tsx";
-import { Action } from "../dialogs/action.tsx";
+import { Confirm } from "../dialogs/confirm.tsx";
 import { Check, Field, Form } from "../dialogs/fields.tsx";
+import { importStake } from "../dialogs/stakes/policies.ts";
 import { download } from "../download.ts";
 
 export function Definitions(): JSX.Element {
   const [outcome, setOutcome] = useState<{ readonly error?: string; readonly result?: string }>({});
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    const form = new Form(new FormData(event.currentTarget as HTMLFormElement));
+    const form = new Form(event.currentTarget as HTMLFormElement);
     setOutcome({});
     exportFile(form.flag("secrets")).then(
       (result) => setOutcome({ result }),
@@ -36,13 +37,21 @@ export function Definitions(): JSX.Element {
       </form>
       <p role="status">{outcome.result}</p>
       <Trouble error={outcome.error} />
-      <Action label="Import" title="Import definitions" verb="Import" run={(form) => importFile(form.file("file"))}>
+      <Confirm
+        label="Import"
+        heading="Import"
+        what="definitions"
+        verb="Import"
+        tag="administrator"
+        stake={(form) => importStake(form.file("file"))}
+        run={(form) => importFile(form.file("file"))}
+      >
         <p>
           Users, permissions, policies and shovels of the same name are replaced, and a lower length limit deletes
           messages. If any item is refused, nothing is imported.
         </p>
         <Field name="file" label="File" type="file" isRequired />
-      </Action>
+      </Confirm>
     </section>
   );
 }

@@ -5,12 +5,15 @@ import { type Discard, type DiscardGroup, pathOf, type Queue } from "../api/api.
 import { useLive } from "../api/live.ts";
 import { isOfAll, NameLink, vhostColumn } from "../components/columns.tsx";
 import { linkToPeer } from "../components/health.tsx";
+import { SearchField } from "../components/search-field.tsx";
 import { type Column, LiveTable, Table } from "../components/table.tsx";
 import { change, linkTo, type Route } from "../route.ts";
 import { clock, count, dateTime, messages } from "../words.ts";
 
 const POLL_INTERVAL_MS = 5_000;
 const MAX_ROWS = 100;
+
+const UNSEARCHABLE = " A purge or a deletion is listed without ids and keys: clear the search to see those.";
 
 const REASONS: ReadonlyMap<string, string> = new Map([
   ["unroutable", "Unroutable"],
@@ -78,7 +81,7 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
   const [search, reason] = [route.query.get("search") ?? "", route.query.get("reason") ?? ""];
   const asked = new URLSearchParams({
     ...of,
-    ...(search.trim() && { search: search.trim() }),
+    ...(search && { search }),
     ...(reason && { reason }),
     count: `${MAX_ROWS}`,
   });
@@ -93,13 +96,12 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
   return (
     <section>
       <div class="tools">
-        <input
-          type="search"
-          aria-label="Message id or routing key"
+        <SearchField
+          label="Message id or routing key"
           placeholder="Id or routing key…"
           title="A part of the message id, the correlation id or the routing key"
           value={search}
-          onInput={({ currentTarget }) => change(route, { search: currentTarget.value })}
+          onSearch={(text) => change(route, { search: text })}
         />
         <select
           aria-label="Reason"
@@ -128,7 +130,11 @@ export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
         caption="Discarded messages"
         columns={[MESSAGE, ...(of === undefined ? [PLACE, ...vhostColumn(route)] : []), ...DETAILS]}
         items={items}
-        none={search || reason ? "No recently discarded message matches." : "No recently discarded messages."}
+        none={
+          search || reason
+            ? `No recently discarded message matches.${search && UNSEARCHABLE}`
+            : "No recently discarded messages."
+        }
       />
       <p class="faint">
         Each gateway keeps its latest discards in memory, without their bodies. At high rates it lists only a sample,

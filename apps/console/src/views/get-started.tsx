@@ -121,7 +121,7 @@ function FirstMessage({ vhost }: { readonly vhost: string }): JSX.Element {
         label="Send a first message"
         title="Send a first message"
         verb="Send"
-        needs={[vhost, "write", "amq.default"]}
+        needs={[[vhost, "write", "amq.default"]]}
         isPrimary
         run={async (form) => {
           const queue = form.text("queue");

@@ -28,7 +28,12 @@ const REASONS: ReadonlyMap<unknown, string> = new Map([
 ]);
 
 export function MessageDetails({ message, source }: { message: Message; source: Source }): JSX.Element {
-  const { headers = {}, timestamp, ...others } = message.properties as Fields & { readonly headers?: Fields };
+  const {
+    headers = {},
+    timestamp,
+    scheduled_enqueue_time: scheduled,
+    ...others
+  } = message.properties as Fields & { readonly headers?: Fields };
   const { death, exchange, routing_key: key, redelivered, state } = message;
   const recorded = headers["x-death"];
   const deaths = Array.isArray(recorded) && death !== undefined ? recorded.map((each): Fields => each ?? {}) : [];
@@ -37,6 +42,7 @@ export function MessageDetails({ message, source }: { message: Message; source: 
     ...(exchange === undefined ? { state } : { exchange: exchange || "(default)", routing_key: key, redelivered }),
     ...others,
     ...(typeof timestamp === "number" && { timestamp: dateTime(1000 * timestamp) }),
+    ...(typeof scheduled === "string" && { scheduled_enqueue_time: dateTime(Date.parse(scheduled)) }),
   };
   const shownHeaders = Object.entries(headers).filter(([name]) => deaths.length === 0 || !DEATH_HEADERS.test(name));
   const name = `of message ${message.sequence}`;

@@ -6,22 +6,19 @@ import { checkUnchanged, deletedBy, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
 import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
-import { Action } from "../dialogs/action.tsx";
+import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Entries } from "../dialogs/entries.tsx";
-import { Field } from "../dialogs/fields.tsx";
+import { Field, type Form } from "../dialogs/fields.tsx";
 import { OPERATOR_POLICY_KEYS, POLICY_KEYS } from "../dialogs/keys.ts";
-import { Remove } from "../dialogs/topology-actions.tsx";
+import {
+  comingExpiries,
+  type Policy,
+  type PolicyList,
+  policyRemovalStake,
+  policyStake,
+} from "../dialogs/stakes/policies.ts";
 import type { Route } from "../route.ts";
 import { named } from "../words.ts";
-
-interface Policy {
-  readonly vhost: string;
-  readonly name: string;
-  readonly pattern: string;
-  readonly "apply-to": string;
-  readonly priority: number;
-  readonly definition: Readonly<Record<string, unknown>>;
-}
 
 interface Kind {
   readonly vhost: string;
@@ -40,16 +37,15 @@ export function Policies({ route, vhost }: { readonly route: Route; readonly vho
   );
 }
 
-function describe({ vhost, isOperator }: Kind): { path: string; noun: string; tag: string } {
+function describe({ isOperator }: Kind): { list: PolicyList; noun: string; tag: string } {
   return isOperator
-    ? { path: pathOf("operator-policies", vhost), noun: "operator policy", tag: "administrator" }
-    : { path: pathOf("policies", vhost), noun: "policy", tag: "policymaker" };
+    ? { list: "operator-policies", noun: "operator policy", tag: "administrator" }
+    : { list: "policies", noun: "policy", tag: "policymaker" };
 }
 
 function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.Element {
-  const { path, noun, tag } = describe(kind);
-  const [list = ""] = path.split("/");
-  const { data, error } = useLive<readonly Policy[]>(isOfAll(route) ? list : path, 10_000);
+  const { list, noun, tag } = describe(kind);
+  const { data, error } = useLive<readonly Policy[]>(isOfAll(route) ? list : pathOf(list, kind.vhost), 10_000);
   const columns: readonly Column<Policy>[] = [
     { title: "Name", cell: ({ name }) => name },
     ...vhostColumn(route),
@@ -63,7 +59,8 @@ function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.
         <Remove
           what={`the ${noun} ${policy.name}`}
           path={pathOf(list, policy.vhost, policy.name)}
-          warning="If another policy then applies to a queue, its limits can remove messages."
+          shown={policy}
+          stake={() => policyRemovalStake(list, policy)}
           tag={tag}
         />
       </div>
@@ -88,7 +85,7 @@ function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.
 }
 
 function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: Policy }): JSX.Element {
-  const { path, noun, tag } = describe(kind);
+  const { list, noun, tag } = describe(kind);
   const title = policy === undefined ? `New ${noun}` : `Edit the ${noun} ${policy.name}`;
   const targets = [
     ...(kind.isOperator ? [] : ["all", "exchanges"]),
@@ -97,26 +94,34 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
     "quorum_queues",
     "streams",
   ];
+  const { vhost } = kind;
+  const read = (form: Form): Policy => ({
+    vhost,
+    name: form.text("name"),
+    pattern: form.text("pattern"),
+    "apply-to": form.text("target"),
+    priority: form.number("priority") ?? 0,
+    definition: form.object("definition"),
+  });
   return (
-    <Action
+    <Confirm
       label={policy === undefined ? title : "Edit"}
       name={title}
-      title={title}
+      heading={policy === undefined ? "New" : "Edit"}
+      what={policy === undefined ? noun : `the ${noun} ${policy.name}`}
+      stake={async (form) => policyStake(list, read(form))}
       verb="Save"
       isPrimary={policy === undefined && !kind.isOperator}
       tag={tag}
       run={async (form) => {
-        const name = form.text("name");
-        const body = {
-          pattern: form.text("pattern"),
-          "apply-to": form.text("target"),
-          priority: Number(form.text("priority")),
-          definition: form.object("definition"),
-        };
-        const response = await save(`${path}/${pathOf(name)}`, body, (present) =>
+        const wanted = read(form);
+        const { vhost: _, name, ...body } = wanted;
+        // Afterwards, a queue may have expired already.
+        const expiries = await comingExpiries(list, wanted);
+        const response = await save(pathOf(list, vhost, name), body, (present) =>
           checkUnchanged(`${noun} ${name}`, policy, present),
         );
-        return `Saved the ${noun} ${name}.${deletedBy(response)}`;
+        return `Saved the ${noun} ${name}.${deletedBy(response)}${expiries}`;
       }}
     >
       <Field name="name" label="Name" value={policy?.name} isRequired isFixed={policy !== undefined} />
@@ -130,10 +135,6 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
         value={policy?.definition}
         other="key"
       />
-      <p>
-        Lowering a limit can immediately remove messages from the matching queues. A queue expiry deletes the unused
-        ones with their messages.
-      </p>
-    </Action>
+    </Confirm>
   );
 }

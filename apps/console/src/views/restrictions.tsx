@@ -1,12 +1,12 @@
 /** The administrators' tables and forms for limits and topic permissions. */
 import type { JSX } from "preact";
 import { pathOf, send } from "../api/api.ts";
-import { checkUnchanged, find, save } from "../api/changes.ts";
+import { checkSame, checkUnchanged, find, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section } from "../components/table.tsx";
-import { Action } from "../dialogs/action.tsx";
+import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Field } from "../dialogs/fields.tsx";
-import { Remove } from "../dialogs/topology-actions.tsx";
+import { accessStake, limitStake } from "../dialogs/stakes/clients.ts";
 import { count } from "../words.ts";
 
 const LIMITS = {
@@ -42,7 +42,19 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
     actionsColumn((limit) => (
       <div class="actions">
         <EditLimit kind={kind} owners={[limit.owner]} limit={limit} />
-        <Remove what={`${limit.name} of ${limit.owner}`} path={pathOf(`${kind}-limits`, limit.owner, limit.name)} />
+        <Remove
+          what={`${limit.name} of ${limit.owner}`}
+          path={pathOf(`${kind}-limits`, limit.owner, limit.name)}
+          tag="administrator"
+          stake={() => limitStake(kind, limit.owner, limit.name)}
+          check={async () =>
+            checkSame(
+              `${limit.name} of ${limit.owner}`,
+              { value: limit.value },
+              await findLimit(kind, limit.owner, limit.name),
+            )
+          }
+        />
       </div>
     )),
   ];
@@ -53,19 +65,27 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
   );
 }
 
+async function findLimit(kind: Kind, owner: string, name: string): Promise<Pick<Limit, "value"> | undefined> {
+  const [present] = (await find<readonly OwnerLimits[]>(pathOf(`${kind}-limits`, owner))) ?? [];
+  const value = present?.value[name];
+  return value === undefined ? undefined : { value };
+}
+
 function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Limit }): JSX.Element {
   const { title: owner, names } = LIMITS[kind];
   const title = limit === undefined ? `Limit a ${owner.toLowerCase()}` : `Edit ${limit.name} of ${limit.owner}`;
   return (
-    <Action
+    <Confirm
       label={limit === undefined ? title : "Edit"}
       name={title}
-      title={title}
+      heading={limit === undefined ? "Limit" : "Edit"}
+      what={limit === undefined ? `a ${owner.toLowerCase()}` : `${limit.name} of ${limit.owner}`}
+      stake={(form) => limitStake(kind, form.text("owner"), form.text("name"))}
       verb="Save"
+      tag="administrator"
       run={async (form) => {
-        const [of, name, value] = [form.text("owner"), form.text("name"), Number(form.text("value"))];
-        const [present] = (await find<readonly OwnerLimits[]>(pathOf(`${kind}-limits`, of))) ?? [];
-        checkUnchanged(`limit ${name} of ${of}`, limit?.value, present?.value[name]);
+        const [of, name, value] = [form.text("owner"), form.text("name"), form.number("value") ?? 0];
+        checkUnchanged(`limit ${name} of ${of}`, limit?.value, (await findLimit(kind, of, name))?.value);
         await send("PUT", pathOf(`${kind}-limits`, of, name), { value });
         return value < 0 ? `${of} now has no limit ${name}.` : `Saved ${name} of ${of}.`;
       }}
@@ -81,7 +101,7 @@ function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Lim
         hint="0 allows none, and -1 removes the limit."
         isRequired
       />
-    </Action>
+    </Confirm>
   );
 }
 
@@ -106,6 +126,15 @@ const TOPIC_COLUMNS: readonly Column<TopicPermission>[] = [
           <Remove
             what={describe(each)}
             path={pathOf("topic-permissions", each.vhost, each.user, each.exchange)}
+            stake={() => accessStake(each.user, each.vhost)}
+            check={async () => {
+              const all = await find<readonly TopicPermission[]>(pathOf("topic-permissions", each.vhost, each.user));
+              checkSame(
+                describe(each),
+                each,
+                all?.find(({ exchange }) => exchange === each.exchange),
+              );
+            }}
             warning="The user may then use every routing key on this exchange."
           />
         </div>
@@ -135,11 +164,14 @@ function EditTopicPermission({
 }: TopicProps & { readonly permission?: TopicPermission }): JSX.Element {
   const title = permission === undefined ? "Restrict routing keys" : `Edit ${describe(permission)}`;
   return (
-    <Action
+    <Confirm
       label={permission === undefined ? title : "Edit"}
       name={title}
-      title={title}
+      heading={permission === undefined ? "Restrict" : "Edit"}
+      what={permission === undefined ? "routing keys" : describe(permission)}
+      stake={(form) => accessStake(form.text("user"), form.text("vhost"))}
       verb="Save"
+      tag="administrator"
       run={async (form) => {
         const [user, vhost, exchange] = [form.text("user"), form.text("vhost"), form.text("exchange")];
         const body = { exchange, write: form.text("write"), read: form.text("read") };
@@ -171,6 +203,6 @@ function EditTopicPermission({
         value={permission?.read ?? ".*"}
         hint="A regular expression for the keys that the user may bind with."
       />
-    </Action>
+    </Confirm>
   );
 }

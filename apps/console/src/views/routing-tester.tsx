@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Reached } from "../api/api.ts";
 import { failureOf, useLive } from "../api/live.ts";
+import { SearchField } from "../components/search-field.tsx";
 import { Trouble } from "../components/table.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { MESSAGE_PROPERTIES } from "../dialogs/keys.ts";
@@ -46,16 +47,10 @@ export function RoutingTester({ route, vhost, test }: { route: Route; vhost: str
     <section>
       <h2>Test a routing key</h2>
       <form class="inline card" onSubmit={(event) => event.preventDefault()}>
-        <label>
-          Routing key{" "}
-          <input
-            type="text"
-            value={key}
-            autocomplete="off"
-            spellcheck={false}
-            onInput={({ currentTarget }) => change(route, { key: currentTarget.value })}
-          />
-        </label>
+        <div>
+          <span aria-hidden="true">Routing key </span>
+          <SearchField label="Routing key" value={key} onSearch={(text) => change(route, { key: text })} />
+        </div>
         <Entries name="headers" label="Headers" other="header" onChange={test.setHeaders} />
         <Entries name="properties" label="Properties" keys={HASHED_PROPERTIES} onChange={test.setProperties} />
       </form>

@@ -1,15 +1,15 @@
 /** The dynamic shovels of a virtual host, with their state. The API masks their passwords. */
 
 import type { JSX } from "preact";
-import { pathOf } from "../api/api.ts";
+import { pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import { checkUnchanged, save } from "../api/changes.ts";
+import { checkSame, checkUnchanged, find, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { ChooseVhost, isOfAll, vhostColumn } from "../components/columns.tsx";
 import { actionsColumn, type Column, LiveTable } from "../components/table.tsx";
-import { Action, deleting } from "../dialogs/action.tsx";
+import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Entries } from "../dialogs/entries.tsx";
-import { Field } from "../dialogs/fields.tsx";
+import { Field, type Form } from "../dialogs/fields.tsx";
 import {
   CALL_FROM_NATS_KEYS,
   CALL_TO_NATS_KEYS,
@@ -18,7 +18,8 @@ import {
   type Keys,
   SHOVEL_KEYS,
 } from "../dialogs/keys.ts";
-import { Remove } from "../dialogs/topology-actions.tsx";
+import { parseLocalUri } from "../dialogs/stakes/shared.ts";
+import { shovelStake, sourceLine } from "../dialogs/stakes/shovels.ts";
 import type { Route } from "../route.ts";
 
 type Value = Readonly<Record<string, unknown>>;
@@ -112,10 +113,8 @@ const REMOTE_LOSS =
 const readsExchange = (value: Value): boolean =>
   value["src-exchange"] !== undefined && value["src-queue"] === undefined;
 
-/** A URI of this broker has no host. */
 function readsRemoteExchange(value: Value): boolean {
-  const hasHost = (uri: unknown): boolean => /^[^/?]/.test(String(uri).replace(/^\w+:\/\/([^/]*@)?/, ""));
-  return readsExchange(value) && [value["src-uri"]].flat().some(hasHost);
+  return readsExchange(value) && [value["src-uri"]].flat().some((uri) => parseLocalUri(uri) === undefined);
 }
 
 function deletionWarning(value: Value): string {
@@ -155,6 +154,8 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
             <Remove
               what={`the shovel ${name}`}
               path={parameterPath(vhost, name)}
+              shown={{ value: shovel.value }}
+              stake={() => shovelStake(vhost, name, shovel.value, undefined)}
               warning={deletionWarning(shovel.value)}
               tag={TAG}
             />
@@ -209,18 +210,22 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
 
 function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: string }): JSX.Element {
   const local = `amqp:///${encodeURIComponent(vhost)}`;
+  const read = (form: Form): Value =>
+    Object.fromEntries(
+      Object.entries(form.object("definition")).filter(([key, each]) => each !== "" || !isOptional(key, kind)),
+    );
   return (
-    <Action
+    <Confirm
       label={kind.label}
       isPrimary={kind === MESSAGES}
-      title={kind.label}
+      heading="New"
+      what={kind.label.replace("New ", "")}
+      stake={async (form) => [(await sourceLine(read(form))) ?? "The source is no existing queue of this broker."]}
       verb="Start"
       tag={kind.tag}
       run={async (form) => {
         const name = form.text("name");
-        const entries = Object.entries(form.object("definition"));
-        const value = Object.fromEntries(entries.filter(([key, each]) => each !== "" || !isOptional(key, kind)));
-        await save(parameterPath(vhost, name), { value }, (present) =>
+        await save(parameterPath(vhost, name), { value: read(form) }, (present) =>
           checkUnchanged(`shovel ${name}`, undefined, present),
         );
         return `Saved the shovel ${name}.`;
@@ -228,7 +233,7 @@ function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: strin
     >
       <Field name="name" label="Name" isRequired />
       <Entries name="definition" label="Definition" keys={kind.keys} value={kind.initial(local)} other="key" />
-    </Action>
+    </Confirm>
   );
 }
 
@@ -236,10 +241,12 @@ function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: Store
   const title = `Edit the shovel ${name}`;
   const { tag, keys } = kindOf(value);
   return (
-    <Action
+    <Confirm
       label="Edit"
       name={title}
-      title={title}
+      heading="Edit"
+      what={`the shovel ${name}`}
+      stake={async (form) => shovelStake(vhost, name, value, form.object("definition"))}
       verb="Save"
       tag={tag}
       run={async (form) => {
@@ -252,21 +259,28 @@ function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: Store
       <Entries name="definition" label="Definition" keys={keys} value={value} other="key" />
       <p>An unchanged URI keeps its password.</p>
       {readsRemoteExchange(value) && <p>{REMOTE_LOSS}</p>}
-    </Action>
+    </Confirm>
   );
 }
 
 function Restart({ shovel: { vhost, name, value } }: { readonly shovel: StoredShovel }): JSX.Element {
   return (
-    <Action
+    <Confirm
       label="Restart"
       name={`Restart the shovel ${name}`}
-      title={`Restart the shovel ${name}?`}
+      what={`the shovel ${name}`}
+      stake={() => shovelStake(vhost, name, value, value)}
+      check={async () =>
+        checkSame(`the shovel ${name}`, { value }, await find<StoredShovel>(parameterPath(vhost, name)))
+      }
       verb="Restart"
       tag={TAG}
-      run={deleting(pathOf("shovels", "vhost", vhost, name, "restart"), `Restarted the shovel ${name}.`)}
+      run={async () => {
+        await send("DELETE", pathOf("shovels", "vhost", vhost, name, "restart"));
+        return `Restarted the shovel ${name}.`;
+      }}
     >
       <p>{readsRemoteExchange(value) ? REMOTE_LOSS : "The shovel requeues its unconfirmed messages and reconnects."}</p>
-    </Action>
+    </Confirm>
   );
 }

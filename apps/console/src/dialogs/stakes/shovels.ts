@@ -1,0 +1,43 @@
+/** What is at stake when a shovel is saved, restarted or deleted. */
+import { get, pathOf, type Queue } from "../../api/api.ts";
+import { find } from "../../api/changes.ts";
+import { messages } from "../../words.ts";
+import type { Line, Stake } from "../at-stake.ts";
+import { describeCount, parseLocalUri } from "./shared.ts";
+
+type Value = Readonly<Record<string, unknown>>;
+
+interface ShovelState {
+  readonly pending?: number;
+  /** Present while the shovel's own queue has messages. */
+  readonly own_queue?: { readonly queue: string; readonly messages: number };
+}
+
+const localSourceOf = (value: Value): string | undefined => parseLocalUri([value["src-uri"]].flat()[0])?.vhost;
+
+/** Says how many messages a shovel would take from a queue of this broker. */
+export async function sourceLine(value: Value): Promise<string | undefined> {
+  const [vhost, name] = [localSourceOf(value), value["src-queue"]];
+  const queue = vhost !== undefined && name ? await find<Queue>(pathOf("queues", vhost, String(name))) : undefined;
+  return queue && `The source queue ${queue.name} has ${describeCount(queue.messages_ready)} ready.`;
+}
+
+/** `next` is the shovel's definition after the action, and undefined for a deletion. */
+export async function shovelStake(vhost: string, name: string, value: Value, next: Value | undefined): Promise<Stake> {
+  const { pending, own_queue: own } = await get<ShovelState>(pathOf("shovels", "vhost", vhost, name));
+  const keepsQueue =
+    next !== undefined && next["src-queue"] === undefined && localSourceOf(next) === localSourceOf(value);
+  const leavesQueue = next?.["src-queue"] !== value["src-queue"] || localSourceOf(next ?? {}) !== localSourceOf(value);
+  const backlog = (): Line =>
+    own &&
+    (keepsQueue
+      ? `Its queue ${own.queue} keeps ${messages(own.messages)} for it.`
+      : `${messages(own.messages)} would stay behind in its queue ${own.queue}.`);
+  const former = await sourceLine(value);
+  return [
+    `At present, it has ${describeCount(pending ?? null)} pending.`,
+    backlog(),
+    former && (leavesQueue ? `${former} They would stay there.` : former),
+    next !== undefined && leavesQueue && (await sourceLine(next)),
+  ];
+}

@@ -1,0 +1,139 @@
+/** What is at stake when a queue, an exchange, a binding, an outlet or a virtual host is deleted. */
+import {
+  type Binding,
+  type Connection,
+  type Delayed,
+  type Exchange,
+  get,
+  type Outlet,
+  type Page,
+  pathOf,
+  type Queue,
+} from "../../api/api.ts";
+import { getVisible } from "../../api/changes.ts";
+import { plural } from "../../words.ts";
+import type { Stake } from "../at-stake.ts";
+import { heldIn, naming, queuesIn, shovelsWith, wouldDelete } from "./shared.ts";
+
+const NONE_DELAYED = { messages: 0, complete: true };
+
+/** A user may delete an object whose delayed messages it may not read. */
+function delayedFor(path: string): Promise<Pick<Delayed, "messages" | "complete">> {
+  return get<Delayed>(`${path}/delayed`).catch(() => ({ messages: 0, complete: false }));
+}
+
+function settingOf({ arguments: args, effective_policy_definition: policy }: Queue, key: string): unknown {
+  return args[`x-${key}`] ?? policy[key];
+}
+
+export async function purgeStake(path: string): Promise<Stake> {
+  const { messages_ready: ready, messages_unacknowledged: held } = await get<Queue>(path);
+  return [wouldDelete(ready), held > 0 && `Consumers keep ${plural(held, "unacknowledged message")}.`];
+}
+
+/** `mayDelay`: the broker has the profile in which a quorum queue delays its retries. */
+export async function queueStake(vhost: string, name: string, mayDelay: boolean): Promise<Stake> {
+  const path = pathOf("queues", vhost, name);
+  const [queue, bindings, queues, shovels] = await Promise.all([
+    get<Queue>(path),
+    get<readonly Binding[]>(`${path}/bindings`),
+    queuesIn(vhost),
+    shovelsWith((end) => end.vhost === vhost && end.queue === name),
+  ]);
+  const delayed = mayDelay && queue.type === "quorum" ? await delayedFor(path) : NONE_DELAYED;
+  const held = heldIn([queue]);
+  const sources = queues.filter((each) => {
+    const [exchange, key] = [settingOf(each, "dead-letter-exchange"), settingOf(each, "dead-letter-routing-key")];
+    if (exchange === "") return key === name;
+    return each.name !== name && bindings.some(({ source }) => source === exchange);
+  });
+  return [
+    wouldDelete(held === null ? null : held + delayed.messages, delayed.complete),
+    queue.consumers > 0 && `It would cancel ${plural(queue.consumers, "consumer")}.`,
+    naming("These queues may lose their dead letters, which can arrive here", sources),
+    naming("These shovels use it", shovels),
+  ];
+}
+
+export async function exchangeStake(vhost: string, name: string): Promise<Stake> {
+  const path = pathOf("exchanges", vhost, name);
+  const [{ type }, outgoing, incoming, queues, exchanges, outlets, shovels] = await Promise.all([
+    get<Exchange>(path),
+    get<Page<Binding>>(`${path}/bindings/source?page=1&page_size=1`),
+    get<readonly Binding[]>(`${path}/bindings/destination`),
+    queuesIn(vhost),
+    get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,alternate_exchange`),
+    getVisible<Outlet>(pathOf("outlets", vhost)),
+    shovelsWith((end) => end.vhost === vhost && end.exchange === name),
+  ]);
+  const delayed = type === "x-delayed-message" ? await delayedFor(path) : undefined;
+  const sources = queues.filter((each) => settingOf(each, "dead-letter-exchange") === name);
+  return [
+    `It has ${plural(outgoing.total_count + incoming.length, "binding")}.`,
+    delayed && wouldDelete(delayed.messages, delayed.complete),
+    naming("These queues dead-letter into it, and would lose their dead letters", sources),
+    naming(
+      "It is the alternate exchange of",
+      exchanges.filter((each) => each.alternate_exchange === name),
+    ),
+    naming(
+      "These outlets would get no more messages",
+      outlets.filter(({ exchange }) => exchange === name),
+    ),
+    naming("These shovels use it", shovels),
+  ];
+}
+
+export async function bindingStake(
+  vhost: string,
+  { source, destination, destination_type: type }: Binding,
+): Promise<Stake> {
+  const path = pathOf("exchanges", vhost, source);
+  const [exchange, { total_count: total }, between] = await Promise.all([
+    get<Exchange>(path),
+    get<Page<Binding>>(`${path}/bindings/source?page=1&page_size=1`),
+    get<readonly Binding[]>(pathOf("bindings", vhost, "e", source, type.charAt(0), destination)),
+  ]);
+  const isUnrouted = exchange.alternate_exchange === undefined;
+  return [
+    `The ${type} would keep ${plural(Math.max(0, between.length - 1), "other binding")} to this exchange.`,
+    total === 1 &&
+      exchange.auto_delete &&
+      `The auto-delete exchange ${source} would be deleted with this last binding.`,
+    total === 1 &&
+      !exchange.auto_delete &&
+      isUnrouted &&
+      "This is the exchange's last binding, so it would route to no queue.",
+  ];
+}
+
+export async function outletStake(vhost: string, name: string): Promise<Stake> {
+  const outlet = (await get<readonly Outlet[]>(pathOf("outlets", vhost))).find((each) => each.name === name);
+  const { messages_ready: ready = null, messages_unacknowledged: held = null, state } = outlet ?? {};
+  return [
+    wouldDelete(ready === null || held === null ? null : ready + held),
+    state === "read" && "An application reads it.",
+  ];
+}
+
+export async function vhostStake(vhost: string): Promise<Stake> {
+  const [queues, outlets, exchanges, connections, shovels] = await Promise.all([
+    queuesIn(vhost),
+    get<readonly Outlet[]>(pathOf("outlets", vhost)),
+    get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,type`),
+    get<readonly Connection[]>(`${pathOf("vhosts", vhost, "connections")}?columns=name`),
+    shovelsWith((end) => end.vhost === vhost),
+  ]);
+  const unread = outlets.reduce(
+    (sum, each) => sum + (each.messages_ready ?? 0) + (each.messages_unacknowledged ?? 0),
+    0,
+  );
+  const held = heldIn(queues);
+  const delaying = exchanges.filter(({ type }) => type === "x-delayed-message");
+  return [
+    wouldDelete(held === null ? null : held + unread),
+    `It has ${plural(queues.length, "queue")} and ${plural(connections.length, "connection")}.`,
+    naming("The delayed messages of these exchanges would be deleted too", delaying),
+    naming("These shovels use it", shovels),
+  ];
+}

@@ -1,0 +1,247 @@
+// In a real browser, each dialog that deletes, moves or replaces names its object, and counts what is at stake.
+import { connect } from "amqplib";
+import type { Page } from "playwright-core";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { until } from "../../harness/patience.ts";
+import { declareWork, poison } from "../incident.ts";
+import { act, type Fields, faultsOf, fill, screenshot, withoutBrowser } from "./browser.ts";
+import { numbered, PASSWORD, usePageSite } from "./site.ts";
+
+const ALL = { configure: ".*", write: ".*", read: ".*" };
+
+describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
+  const site = usePageSite();
+
+  async function put(path: string, body: object = {}): Promise<void> {
+    const { status, body: answer } = await site.http.ask("PUT", path, body);
+    expect(status, JSON.stringify(answer)).toBeLessThan(300);
+  }
+
+  const textOf = (page: Page) => () => page.getByRole("dialog").textContent();
+  const click = (page: Page, name: string | RegExp) => page.getByRole("button", { name, exact: true }).first().click();
+
+  describe("says what is at stake", () => {
+    beforeAll(async () => {
+      const { channel, http, gateway } = site;
+      await channel.assertExchange("dlx", "fanout", { autoDelete: true });
+      await channel.assertExchange("front", "direct", { alternateExchange: "dlx" });
+      await channel.assertQueue("work", { deadLetterExchange: "dlx" });
+      await site.fill("graves", numbered(10));
+      await channel.bindQueue("graves", "dlx", "");
+      await declareWork(channel, "jobs", "failed");
+      channel.publish("orders", "jobs.eu", Buffer.from("x"));
+      channel.reject(await until(() => channel.get("jobs")), false);
+      await put("outlets/%2F/tap", { exchange: "front" });
+      await put("policies/%2F/strong", { pattern: "^graves$", priority: 2, definition: { "max-length": 50 } });
+      await put("policies/%2F/weak", { pattern: "^graves$", priority: 1, definition: { "max-length": 4 } });
+      await put("vhosts/spare");
+      await put("queues/spare/q");
+      await put("vhost-limits/spare/max-queues", { value: 5 });
+
+      await site.addUser("app", "", ALL);
+      await put("topic-permissions/%2F/app", { exchange: "amq.topic", write: ".*", read: ".*" });
+      const connection = await connect(gateway.url.replace("guest:guest", `app:${PASSWORD}`), {
+        clientProperties: { connection_name: "till" },
+      });
+      connection.on("error", () => undefined);
+      await (await connection.createChannel()).assertQueue("private", { exclusive: true });
+      for (const body of numbered(9)) channel.sendToQueue("private", Buffer.from(body));
+
+      // The destination is full, so the messages wait in the shovel's own queue.
+      await channel.assertQueue("blocked", { maxLength: 0, arguments: { "x-overflow": "reject-publish" } });
+      const source = { "src-uri": `amqp://app:${PASSWORD}@/`, "src-exchange": "amq.topic", "src-exchange-key": "s" };
+      await put("parameters/shovel/%2F/relay", {
+        value: { ...source, "dest-uri": "amqp://", "dest-queue": "blocked" },
+      });
+      await until(async () => (await http.get("exchanges/%2F/amq.topic/bindings/source")).length > 0);
+      for (const body of numbered(3)) channel.publish("amq.topic", "s", Buffer.from(body));
+      await channel.waitForConfirms();
+
+      await put("servicebus/feeder", { properties: { ForwardTo: "bulk" } });
+      for (const entity of ["bulk", "bulk", "events"])
+        await http.ask("POST", `servicebus/${entity}/send`, { payload: "x" });
+    });
+
+    const AUDIT = "servicebus/events%2FSubscriptions%2Faudit";
+    it.for<[place: string, button: string | RegExp, Fields, title: string, ...stake: (string | RegExp)[]]>([
+      ["queues/%2F/graves", "Purge", {}, "the queue graves", "delete 10 messages"],
+      ["queues/%2F/graves", "Delete queue", {}, "the queue graves", "delete 10 messages", /dead letters.*: work\./],
+      ["queues/%2F/blocked", "Delete queue", {}, "the queue blocked", "shovels use it: relay"],
+      ["queues/%2F/graves/messages", "Move all", {}, "in the queue graves", "move 10 messages"],
+      ["queues/%2F/failed/messages", /^Send back all “/, {}, "from jobs in the queue failed", "send back 1 message"],
+      ["queues/%2F/graves/routing", /^Unbind/, {}, "graves from dlx", "0 other bindings", "dlx would be deleted"],
+      ["exchanges/%2F/dlx", "Delete exchange", {}, "the exchange dlx", "1 binding.", "letters: work.", "of: front."],
+      ["exchanges/%2F/front", "Delete exchange", {}, "the exchange front", "no more messages: tap."],
+      ["exchanges/%2F/front/nats", "Delete the outlet tap", {}, "the outlet tap", "delete 0 messages"],
+      ["policies/%2F", "Delete the policy strong", {}, "strong", "1 queue with 10 messages", /weak.*up to 6 messages/],
+      ["policies/%2F", "Edit the policy strong", { "Max length": "3" }, "strong", "up to 7 messages of: graves"],
+      [
+        "policies/%2F",
+        "New operator policy",
+        { Pattern: "^graves$", "+Message TTL": "9000" },
+        "policy",
+        "10 messages will expire",
+      ],
+      ["admin", "Delete the user app", {}, "app", "close 1 connection", /9 messages.*: private/, "would stop: relay"],
+      ["admin", "Delete the access of app to /", {}, "app to /", "close 1 connection", "would stop: relay"],
+      ["admin", "Edit the user app", {}, "the user app", "has 1 connection", "its login: relay"],
+      ["admin", "Edit the access of app to /", {}, "app to /", "has 1 connection to /"],
+      ["admin", /^Delete the topic permission/, {}, "of app for amq.topic", "has 1 connection to /"],
+      ["admin", "Limit a user", { User: "app" }, "user", "app has 1 connection"],
+      ["vhosts", "Delete the virtual host spare", {}, "spare", "delete 0 messages", "1 queue and 0 connections"],
+      ["vhosts", "Delete max-queues of spare", {}, "max-queues of spare", "spare has 1 queue"],
+      [
+        "shovels/%2F",
+        "Delete the shovel relay",
+        {},
+        "relay",
+        /has \d+ messages? pending/,
+        /3 messages would stay behind in its queue amq/,
+      ],
+      [
+        "shovels/%2F",
+        "Edit the shovel relay",
+        { "+Source queue": "graves" },
+        "relay",
+        "3 messages would stay behind",
+        "graves has 10",
+      ],
+      ["shovels/%2F", "Restart the shovel relay", {}, "the shovel relay", "keeps 3 messages"],
+      ["shovels/%2F", "New shovel", { "Source queue": "graves" }, "shovel", "graves has 10 messages"],
+      ["servicebus/bulk", "Delete queue", {}, "the queue bulk", "delete 2 messages", /forward into it.*: feeder/],
+      ["servicebus/bulk", "Edit", { "+Forward to": "parked" }, "the queue bulk", "forward up to 2 messages to parked"],
+      [
+        "servicebus/bulk/messages",
+        "Delete all",
+        {},
+        "in the queue bulk",
+        "delete 2 messages",
+        "scheduled, deferred and locked",
+      ],
+      ["servicebus/events", "Delete topic", {}, "the topic events", "delete 1 message", /subscriptions: .*audit/],
+      [`${AUDIT}/routing`, "Delete the rule $Default", {}, "the rule $Default", "would receive no more messages"],
+    ])("at %s, for %s", async ([place, button, fields, title, ...stake], { task }) => {
+      const page = await site.open(place);
+      if (place === "admin") await page.getByRole("button", { name: "Edit the user app" }).waitFor();
+      await click(page, button);
+      await fill(page.getByRole("dialog"), fields);
+      for (const text of stake) await expect.poll(textOf(page)).toMatch(text);
+      expect(await page.getByRole("dialog").getByRole("heading").textContent()).toContain(title);
+      expect(await faultsOf(page)).toEqual([]);
+      await screenshot(page, `confirm-${task.name.replace(/\W+/g, "-")}`, { fullPage: false });
+    });
+
+    it("for a connection, with its exclusive queues", async () => {
+      const page = await site.open("connections/%2F");
+      await page.getByRole("row").filter({ hasText: "till" }).getByRole("link").click();
+      await click(page, "Close connection");
+      await expect.poll(textOf(page)).toMatch(/connection of till.*9 messages with these exclusive queues: private/);
+    });
+
+    it("for an import", async () => {
+      const page = await site.open("definitions");
+      await click(page, "Import");
+      const policies = [{ vhost: "/", name: "strong", pattern: "^graves$", definition: { "max-length": 1 } }];
+      const buffer = Buffer.from(JSON.stringify({ policies, users: [{ name: "app" }, { name: "other" }] }));
+      await page.getByLabel("File").setInputFiles({ name: "d.json", mimeType: "application/json", buffer });
+      await expect.poll(textOf(page)).toMatch(/replace up to 2 items.*users: app\..*up to 9 messages of: graves/);
+    });
+  });
+
+  it("counts the dead letters that have arrived since their row was read, and deletes no later ones", async () => {
+    const { channel } = site;
+    await declareWork(channel, "busy", "piling");
+    await poison(channel, ["busy", "piling"], "shown");
+    const page = await site.open("queues/%2F/piling/messages");
+    const arrive = async (): Promise<void> => {
+      await poison(channel, ["busy", "piling"], "counted");
+      await expect.poll(textOf(page)).toContain("would delete 2 messages");
+      await page.route("**/discard", async (route) => {
+        await poison(channel, ["busy", "piling"], "late");
+        await route.continue();
+      });
+    };
+    expect(await act(page, /^Delete all “rejected”/, {}, arrive)).toBe("Deleted 2 messages.");
+    expect(await site.http.get("queues/%2F/piling/peek")).toMatchObject([{ payload: "late" }]);
+  });
+
+  it("cannot be submitted before it has counted", async () => {
+    await site.fill("uncounted", numbered(1));
+    const page = await site.open("queues/%2F/uncounted/messages");
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
+    await page.route("**/count?*", (route) => released.then(() => route.continue()));
+    await click(page, "Move all");
+    expect(await page.locator("dialog [type=submit]").isDisabled()).toBe(true);
+    release();
+    await page.locator("dialog [type=submit]:enabled").waitFor();
+  });
+
+  it("closes with the Back button, and keeps what was typed for the way forward", async () => {
+    for (const queue of ["page-a", "page-b"]) await site.fill(queue, numbered(1));
+    const page = await site.open("queues/%2F/page-a");
+    await page.goto(`${site.http.url}/#/queues/%2F/page-b`);
+    await page.getByRole("heading", { name: "page-b" }).waitFor();
+    await click(page, "Purge");
+    await page.goBack();
+    await page.getByRole("heading", { name: "Queue page-a" }).waitFor();
+    await expect.poll(() => page.getByRole("dialog").count()).toBe(0);
+
+    await page.goForward();
+    await page.getByRole("heading", { name: "page-b" }).waitFor();
+    await click(page, "Publish");
+    await page.getByLabel("Payload").fill("typed");
+    await page.goBack();
+    await page.getByRole("heading", { name: "Queue page-a" }).waitFor();
+    expect(await page.getByRole("dialog").count()).toBe(0);
+    await screenshot(page, "confirm-parked", { fullPage: false });
+    await page.getByRole("link", { name: "Return to your entries" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Publish" }).click();
+    await page.getByText("Published the message.").waitFor();
+    expect(await site.http.get("queues/%2F/page-b/peek")).toMatchObject([{ payload: "m0" }, { payload: "typed" }]);
+  });
+
+  const policy = (ttl: number) => ({ pattern: "^none$", definition: { "message-ttl": ttl } });
+  const shovel = (queue: string) => ({
+    value: { "src-uri": "amqp://", "src-queue": queue, "dest-uri": "amqp://", "dest-queue": "swap-out" },
+  });
+  it.for<[place: string, button: string, path: string, shown: object, other: object]>([
+    ["policies/%2F", "Delete the policy swap", "policies/%2F/swap", policy(1), policy(2)],
+    ["shovels/%2F", "Delete the shovel swap", "parameters/shovel/%2F/swap", shovel("swap-a"), shovel("swap-b")],
+    ["admin", "Delete the user swap", "users/swap", { password: "a", tags: "" }, { password: "a", tags: "monitoring" }],
+    ["queues/%2F/swap", "Delete queue", "queues/%2F/swap", {}, {}],
+    ["queues/%2F/swap", "Purge", "queues/%2F/swap", {}, {}],
+    ["exchanges/%2F/swap", "Delete exchange", "exchanges/%2F/swap", { type: "direct" }, { type: "direct" }],
+    ["servicebus/swap", "Delete queue", "servicebus/swap", {}, {}],
+    [
+      "servicebus/events%2FSubscriptions%2Fbilling/routing",
+      "Delete the rule swap",
+      "servicebus/events%2FSubscriptions%2Fbilling/rules/swap",
+      { filter: "a = 1" },
+      { filter: "a = 2" },
+    ],
+  ])("at %s, %s spares an object that was replaced meanwhile", async ([place, button, path, shown, other]) => {
+    await put(path, shown);
+    onTestFinished(async () => void (await site.http.ask("DELETE", path)));
+    const replace = async (): Promise<void> => {
+      await site.http.ask("DELETE", path);
+      await put(path, other);
+    };
+    expect(await act(await site.open(place), button, {}, replace)).toContain("replaced");
+    expect((await site.http.ask("DELETE", path)).status).toBe(204);
+  });
+
+  it("reports what a policy has dead-lettered, and what it will delete", async () => {
+    await site.fill("sink", []);
+    await site.channel.assertQueue("long", { deadLetterExchange: "", deadLetterRoutingKey: "sink" });
+    for (const body of numbered(10)) site.channel.sendToQueue("long", Buffer.from(body));
+    await site.fill("idle", numbered(10));
+    const page = await site.open("policies/%2F");
+    expect(await act(page, "New policy", { Name: "cap", Pattern: "^long$", "+Max length": "4" })).toBe(
+      "Saved the policy cap. This dead-lettered 6 messages.",
+    );
+    const counted = () => expect.poll(textOf(page)).toContain("10 messages will be deleted");
+    expect(await act(page, "New policy", { Name: "idle", Pattern: "^idle$", "+Queue expiry": "1000" }, counted)).toBe(
+      "Saved the policy idle. After 1 s without use, 10 messages will be deleted with these queues: idle.",
+    );
+  });
+});
