@@ -80,6 +80,11 @@ export async function act(
   return (await page.locator(".notice span, dialog [role=alert]").textContent()) ?? "";
 }
 
+/** Closes the open dialog, and discards what was typed into it. */
+export async function cancel(page: Page): Promise<void> {
+  await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
+}
+
 /** What axe-core finds wrong, and where. */
 export async function faultsOf(page: Page): Promise<readonly string[]> {
   // Not as a script of the page: its policy would refuse it.

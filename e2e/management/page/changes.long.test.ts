@@ -8,7 +8,7 @@ import type { Page } from "playwright-core";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { startSite } from "../incident.ts";
-import { act, type Fields, withoutBrowser } from "./browser.ts";
+import { act, cancel, type Fields, withoutBrowser } from "./browser.ts";
 import { numbered, PASSWORD, usePageSite } from "./site.ts";
 
 describe.skipIf(withoutBrowser !== undefined)("a change on the page", () => {
@@ -20,7 +20,7 @@ describe.skipIf(withoutBrowser !== undefined)("a change on the page", () => {
     ...dialog: [button: string, fields: Fields, before?: () => Promise<void>]
   ): Promise<string> {
     const text = await act(page, ...dialog);
-    await page.getByRole("button", { name: "Cancel" }).click();
+    await cancel(page);
     return text;
   }
 

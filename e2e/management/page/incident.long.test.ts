@@ -12,6 +12,7 @@ import { fillEntity, fillQueue, HAYSTACK_MESSAGES, NEEDLE } from "../haystack.ts
 import { declareWork, poison, poisonEntity, type Site, startSite } from "../incident.ts";
 import {
   act,
+  cancel,
   type Fields,
   faultsOf,
   fill,
@@ -210,7 +211,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
       "x-message-ttl must be a number.",
     );
     expect(await faultsOf(page)).toEqual([]);
-    await page.keyboard.press("Escape");
+    await cancel(page);
     await act(page, "New queue", { Name: "inbox", Type: "quorum" });
     await page.getByRole("link", { name: "inbox" }).click();
     await openTab(page, "Bindings");
@@ -407,7 +408,7 @@ describe.skipIf(withoutBrowser !== undefined)("an incident on the page", () => {
     const repair = (payload: string): Promise<string> =>
       act(page, /^Edit and send/, { Payload: payload, "Send to": "unzipped" });
     expect(await repair('{"order":')).toContain("not valid JSON");
-    await page.keyboard.press("Escape");
+    await cancel(page);
     expect(await repair('{"order":3}')).toBe("Repaired 1 message.");
     const repaired = await channel.get("unzipped", { noAck: true });
     expect(repaired).toMatchObject({ properties: { contentEncoding: "gzip", headers } });

@@ -5,7 +5,7 @@ import type { Page } from "playwright-core";
 import { describe, expect, it } from "vitest";
 import { connect, connectionString } from "../../harness/servicebus/namespace.ts";
 import { declareWork, poison } from "../incident.ts";
-import { act, fill, withoutBrowser } from "./browser.ts";
+import { act, cancel, fill, withoutBrowser } from "./browser.ts";
 import { numbered, PASSWORD, usePageSite } from "./site.ts";
 
 describe.skipIf(withoutBrowser !== undefined)("a report on the page", () => {
@@ -173,16 +173,16 @@ describe.skipIf(withoutBrowser !== undefined)("a report on the page", () => {
   it("wrong numbers are refused in words, and in the field's unit", async () => {
     const page = await site.open("queues/%2F");
     expect.soft(await act(page, "New queue", { Name: "bad", "+Message TTL": "-5" })).toContain("-5 is negative");
-    await page.keyboard.press("Escape");
+    await cancel(page);
     await show(page, "exchanges/%2F/amq.topic");
     expect.soft(await act(page, "Publish", { "+Timestamp": "1.5" })).toContain("timestamp must be a whole number");
-    await page.keyboard.press("Escape");
+    await cancel(page);
     for (const [fields, words] of [
       [{ "+Priority": "300" }, /^300 is not a whole number from 0 to 255/],
       [{ "+Expiration": "soon" }, /'soon': it is not a whole number/],
     ] as const) {
       expect.soft(await act(page, "Publish", fields)).toMatch(words);
-      await page.keyboard.press("Escape");
+      await cancel(page);
     }
     for (const [place, button, label, value, bound] of [
       ["vhosts", "Limit a virtual host", "Value", "-5", "-1"],
@@ -194,7 +194,7 @@ describe.skipIf(withoutBrowser !== undefined)("a report on the page", () => {
       const field = page.getByLabel(label, { exact: true });
       await field.fill(value);
       expect.soft(await field.evaluate((input) => Reflect.get(input, "validationMessage"))).toContain(bound);
-      await page.keyboard.press("Escape");
+      await cancel(page);
     }
   });
 
@@ -255,7 +255,7 @@ describe.skipIf(withoutBrowser !== undefined)("a report on the page", () => {
     const bind = (key: string) => act(page, "Add binding", { Exchange: "amq.topic", "Binding key": key });
     expect(await bind("b")).toBe("Added the binding.");
     expect.soft(await bind("a")).toContain("already exists");
-    await page.keyboard.press("Escape");
+    await cancel(page);
     await show(page, "queues/%2F/twice/settings");
     const mute = (minutes: string) => act(page, "Mute a warning", { "Still warn after (minutes)": minutes });
     expect.soft(await mute("30")).toBe("Muted consumers-missing for the queue twice. It still warns after 30 min.");

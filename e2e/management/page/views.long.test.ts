@@ -12,6 +12,7 @@ import { releaseAll } from "../../harness/owned.ts";
 import { inImage } from "../../security/logins/image.ts";
 import {
   brokenAddressesOf,
+  cancel,
   type Fields,
   faultsOf,
   fill,
@@ -235,7 +236,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await dialog.getByText("9007199254740993 in id would be rounded").waitFor();
     await submit({ "Type of id": "text", "Other property": { headers: 2 } });
     await dialog.getByText("Enter headers in their own fields").waitFor();
-    await page.keyboard.press("Escape");
+    await cancel(page);
 
     await page.getByRole("button", { name: "Log out" }).click();
     await logIn(page, "admin", "secret-1");
@@ -243,7 +244,7 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await page.getByRole("button", { name: "New policy" }).click();
     await submit({ Name: "ttl", Pattern: "^b", "+Message TTL": "2" });
     await dialog.getByText("The policy ttl already exists").waitFor();
-    await page.keyboard.press("Escape");
+    await cancel(page);
     await page.getByRole("link", { name: "Users" }).click();
     await page.getByRole("button", { name: "New user" }).click();
     await submit({ Name: "shop", Password: "other" });

@@ -78,7 +78,7 @@ interface DiscardsProps {
 }
 
 export function Discards({ route, vhost, of }: DiscardsProps): JSX.Element {
-  const [search, reason] = [route.query.get("search") ?? "", route.query.get("reason") ?? ""];
+  const [search, reason] = [route.query.get("search")?.trim() ?? "", route.query.get("reason") ?? ""];
   const asked = new URLSearchParams({
     ...of,
     ...(search && { search }),

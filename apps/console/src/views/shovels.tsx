@@ -203,7 +203,8 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
         : "each message's exchange";
   return (
     <span>
-      {what} at <code>{shovel[`${end}_uri`]}</code>
+      {what} at{" "}
+      <code>{shovel[`${end}_uri`]?.split(/(?<=[@:?&]|\/\/)/).flatMap((part, at) => [part, <wbr key={at} />])}</code>
     </span>
   );
 }
