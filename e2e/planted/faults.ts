@@ -2,6 +2,7 @@
 import { ACCESS_FAULTS } from "./access.ts";
 import { CLUSTER_FAULTS } from "./clusters.ts";
 import type { Fault, Faults } from "./fault.ts";
+import { OPERATOR_FAULTS } from "./operators.ts";
 import { RABBITMQ_FAULTS } from "./rabbitmq.ts";
 import { REPAIRED_FAULTS } from "./repairs.ts";
 import { SYNC_FAULTS } from "./syncing.ts";
@@ -12,8 +13,9 @@ export const FAULTS: Faults = {
   ...ACCESS_FAULTS,
   ...SYNC_FAULTS,
   ...CLUSTER_FAULTS,
-  ...REPAIRED_FAULTS,
+  ...OPERATOR_FAULTS,
   ...RABBITMQ_FAULTS,
+  ...REPAIRED_FAULTS,
 };
 
 /**
