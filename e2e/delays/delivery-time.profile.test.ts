@@ -155,6 +155,17 @@ it("a queue that is declared again does not get its predecessor's message", asyn
   await expect.poll(() => state(queue)).toEqual({ ready: 0, waiting: 0 });
 });
 
+it("an outlet gets a delayed message at once, and only once", async () => {
+  const channel = await open(1);
+  const queue = await declare(channel);
+  await channel.bindQueue(queue, "amq.fanout", "");
+  await http().ask("PUT", "outlets/%2F/audit", { exchange: "amq.fanout" });
+  await publish(channel, "amq.fanout", "", inAnHour());
+  await publish(channel, "amq.fanout", "", { headers: { [HEADER]: Date.now() + SOON_MS } });
+  await until(() => channel.get(queue));
+  expect(await http().get("outlets/%2F")).toMatchObject([{ messages_ready: 2 }]);
+});
+
 describe("the default profile", () => {
   it("refuses a future time only if the message reaches a quorum queue", async () => {
     const first = await bootGateway();

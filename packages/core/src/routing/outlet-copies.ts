@@ -68,10 +68,7 @@ export class OutletCopies {
   addTo(plan: Plan, { hiddenKeys, excluded }: PlannedMessage): Plan | Wait {
     const { exchanges } = this;
     if (exchanges.size === 0) return plan;
-    // A copy that waits for its queue passes the default exchange when it is due.
-    const passesLater = (exchange: string): boolean =>
-      exchange === "" && plan.delayed?.some(({ retry }) => retry !== undefined) === true;
-    const passed = plan.reach?.passed.filter((exchange) => exchanges.has(exchange) && !passesLater(exchange)) ?? [];
+    const passed = plan.reach?.passed.filter((exchange) => exchanges.has(exchange)) ?? [];
     if (passed.length === 0) return plan;
     const lacksMessage = (exchange: string): boolean => excluded?.has(outletTarget(exchange)) !== true;
     let { subjects } = plan;
