@@ -239,8 +239,9 @@ it("the update that sets ForwardTo is answered after the stored messages have le
 });
 
 it("a dead letter that would travel in a circle stays where it is", async () => {
-  await admin.create("queue", "ring", {});
-  await admin.update("ring", { ForwardTo: "ring", ForwardDeadLetteredMessagesTo: "ring" });
+  // Only a file can create a queue that forwards to itself.
+  const properties = { ForwardTo: "ring", ForwardDeadLetteredMessagesTo: "ring" };
+  await admin.explorer.definitions.create({ kind: "queue", path: "ring", properties, rules: [] });
   const client = connect(gateway.connection);
   await client.createSender("ring").sendMessages({ body: 1 });
   const peek = async (): Promise<unknown> =>

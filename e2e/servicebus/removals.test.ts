@@ -33,7 +33,6 @@ const LOCK_LOST = { code: "MessageLockLost" };
 const explore = (path: string) => operator.administration.explorer.explore(path);
 const REMOVALS = {
   "a discard": async (path: string) => (await explore(path)).move({}, { kind: "discard" }),
-  "a move": async (path: string) => (await explore(path)).move({}, { kind: "queue", name: "parked" }),
   $messages: () => operator.administration.empty(),
   $reset: () => operator.administration.reset(),
 };
@@ -93,6 +92,16 @@ describe.for(Object.entries(REMOVALS))("after %s", ([, remove]) => {
     expect(await client.discharge(txnId, false)).toMatchObject({ type: "rejected" });
     expect(await operator.administration.counts("jobs")).toMatchObject({ active: 0 });
   });
+});
+
+it.for(["orders", "carts"])("a move leaves a message of %s that is locked at another gateway", async (path) => {
+  const client = connect(holder.connection);
+  await client.createSender(path).sendMessages({ sessionId: "moved", body: 1 });
+  const receiver = path === "carts" ? await client.acceptSession(path, "moved") : client.createReceiver(path);
+  const message = await receiveOne(receiver);
+  const result = await (await explore(path)).move({}, { kind: "queue", name: "parked" });
+  expect(result).toMatchObject({ moved: 0, skipped: [{ count: 1 }] });
+  await receiver.completeMessage(message);
 });
 
 it.for(["$messages", "$reset"] as const)("%s deletes a dead letter that is stored meanwhile", async (name) => {

@@ -14,7 +14,7 @@ const QUEUE = { vhost: "/", name: "q" };
 
 it("an import skips what exists, and ends with the phase of a refusal", async () => {
   const run = vi.fn();
-  const queues = [{ name: "queue q", state: "new" as const, run: async () => ({ text: "full" }) }];
+  const queues = [{ name: "queue q", vhost: "/", state: "new" as const, run: async () => ({ text: "full" }) }];
   const plan = {
     settings: [],
     exchanges: [{ state: "present" as const, run }],

@@ -31,7 +31,7 @@ import { toRest } from "../rest/message.ts";
 import { applyEdit } from "./edit.ts";
 
 const CHANGED = "a receiver or another move has changed them meanwhile";
-const LOCKED = "a receiver has locked them";
+const LOCKED = "a receiver has locked them or their session";
 const NOT_SCHEDULED = "they have become due or were cancelled meanwhile";
 const BATCH_MESSAGES = 200;
 /** A batch is stored within this time after it was read, or never. */
@@ -229,13 +229,12 @@ export class EntityExplorer implements QueueExplorer {
     await store(steps);
   }
 
-  /** The holder of a session has locked all of its messages. */
+  /** If another gateway serves a session's receiver, all messages of that session count as locked. */
   async #lockedAmong(queue: Queue, entries: readonly Entry[]): Promise<ReadonlySet<number>> {
     const { sessions } = this.#node;
-    if (sessions === undefined) return await queue.lockedAmong(entries.map(({ stored }) => stored.sequence));
-    const held = new Set((await sessions.describe()).flatMap(({ id, isLocked }) => (isLocked ? id.toLowerCase() : [])));
-    const locked = entries.filter((entry) => held.has(messageOf(entry).properties?.groupId?.toLowerCase() ?? ""));
-    return new Set(locked.map(({ stored }) => stored.sequence));
+    const messages = entries.map(({ stored }) => stored);
+    if (sessions === undefined) return await queue.lockedAmong(messages.map(({ sequence }) => sequence));
+    return new Set(messages.filter(await sessions.mayBeHeld()).map(({ sequence }) => sequence));
   }
 
   /** Deletes scheduled messages of a topic. One that is gone has become due, or was cancelled by its sender. */

@@ -88,7 +88,7 @@ function stage(change: Partial<typeof USUAL>) {
     fake({ find, read: async (path) => find(path) }),
     fake(store),
     "from",
-    fake({ queue, target: undefined }),
+    fake({ queue, target: undefined, sessions: undefined }),
   );
   return { store, copies, removed, move: () => explorer.move(scene.selection, scene.target, scene.options) };
 }
