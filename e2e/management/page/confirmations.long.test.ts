@@ -165,6 +165,17 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     expect(await site.http.get("queues/%2F/piling/peek")).toMatchObject([{ payload: "late" }]);
   });
 
+  it.for([
+    ["queues/%2F/own", "Delete queue", "would delete 2 messages"],
+    ["exchanges/%2F/own", "Delete exchange", "It has 0 bindings"],
+  ] as const)("at %s, counts for a user who may only configure the object", async ([place, button, stake]) => {
+    await site.addUser("owner", "management", { configure: "^own$", write: "^$", read: "^$" });
+    await site.fill("own", numbered(2));
+    await site.channel.assertExchange("own", "direct");
+    const page = await site.open(place, "owner");
+    expect(await act(page, button, {}, () => expect.poll(textOf(page)).toContain(stake))).toMatch(/^Deleted /);
+  });
+
   it("cannot be submitted before it has counted", async () => {
     await site.fill("uncounted", numbered(1));
     const page = await site.open("queues/%2F/uncounted/messages");
@@ -208,6 +219,15 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     ["policies/%2F", "Delete the policy swap", "policies/%2F/swap", policy(1), policy(2)],
     ["shovels/%2F", "Delete the shovel swap", "parameters/shovel/%2F/swap", shovel("swap-a"), shovel("swap-b")],
     ["admin", "Delete the user swap", "users/swap", { password: "a", tags: "" }, { password: "a", tags: "monitoring" }],
+    ["admin", "Delete the access of swapper to /", "permissions/%2F/swapper", ALL, { ...ALL, read: "^a" }],
+    ["admin", "Delete max-channels of swapper", "user-limits/swapper/max-channels", { value: 1 }, { value: 2 }],
+    [
+      "admin",
+      "Delete the topic permission of swapper for t in /",
+      "topic-permissions/%2F/swapper",
+      { exchange: "t", write: "a", read: "a" },
+      { exchange: "t", write: "b", read: "b" },
+    ],
     ["queues/%2F/swap", "Delete queue", "queues/%2F/swap", {}, {}],
     ["queues/%2F/swap", "Purge", "queues/%2F/swap", {}, {}],
     ["exchanges/%2F/swap", "Delete exchange", "exchanges/%2F/swap", { type: "direct" }, { type: "direct" }],
@@ -220,14 +240,17 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
       { filter: "a = 2" },
     ],
   ])("at %s, %s spares an object that was replaced meanwhile", async ([place, button, path, shown, other]) => {
+    await site.addUser("swapper", "");
     await put(path, shown);
     onTestFinished(async () => void (await site.http.ask("DELETE", path)));
     const replace = async (): Promise<void> => {
       await site.http.ask("DELETE", path);
       await put(path, other);
     };
-    expect(await act(await site.open(place), button, {}, replace)).toContain("replaced");
-    expect((await site.http.ask("DELETE", path)).status).toBe(204);
+    const page = await site.open(place);
+    expect(await act(page, button, {}, replace)).toContain("replaced");
+    await page.reload();
+    expect(await act(page, button)).toMatch(/^(Deleted|Purged) /);
   });
 
   it("reports what a policy has dead-lettered, and what it will delete", async () => {

@@ -78,11 +78,12 @@ export function MoveActions(props: MoveProps): JSX.Element {
       ];
     };
     const name = suffix === undefined ? `${verb} ${what}` : label;
-    return { label, name, verb, what: `${what} in ${source.what}`, stake, check: source.check };
+    return { label, name, verb, what: `${what} in ${source.what}`, stake };
   };
   /** Takes no more messages than the dialog has counted, however many have arrived since. */
   const run = async (route: string, target: object, verb: string, running: Running): Promise<string> => {
     const most = shown?.complete === true && !("sequences" in selection) ? shown.messages : undefined;
+    await source.check();
     if (most === 0) return `${verb} ${messages(0)}.`;
     return await transfer(`${source.path}/${route}`, { ...selection, ...target, count: most }, verb, running);
   };
