@@ -18,6 +18,7 @@ import { type Refusal, refuse } from "../refusals.ts";
 import type { RetentionContext } from "../retention/context.ts";
 import type { DueMessages } from "../streams/due.ts";
 import type { StreamQueues } from "../streams/stream-queues.ts";
+import type { WaitingMessages } from "../streams/waiting.ts";
 
 export interface LeaderContext extends RetentionContext {
   readonly gateways: GatewayGroup;
@@ -29,6 +30,7 @@ export interface LeaderContext extends RetentionContext {
   >;
   readonly streamQueues: Pick<StreamQueues, "streamOf" | "count" | "consumerCount">;
   readonly dueMessages: Pick<DueMessages, "begin" | "open" | "close">;
+  readonly delayed: WaitingMessages;
   /** Whether the connection with that id is open on this gateway. */
   readonly isConnected: (connection: string) => boolean;
   readonly replicatedQueues?: ReplicatedQueues | undefined;

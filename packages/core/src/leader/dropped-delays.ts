@@ -11,7 +11,6 @@ import type { Parameter, Queue } from "@amqp/topology";
 import { applyChange } from "../policies/changes.ts";
 import type { DelayStream, PulledMessage } from "../ports/jetstream.ts";
 import { decodeDelayed } from "../routing/delayed.ts";
-import { Tail } from "../streams/tail.ts";
 import { type LeaderContext, leaderTask, retryConflicts } from "./context.ts";
 
 const COMPONENT = "dropped-delays";
@@ -79,11 +78,11 @@ export function sweepDroppedDelays(context: LeaderContext): void {
 }
 
 async function removeMessages(context: LeaderContext, ends: ReadonlyMap<string, StreamEnd>): Promise<void> {
-  const { election, log } = context;
+  const { election } = context;
   const stream = streamOf(context);
   if (!(await stream.exists())) return;
   const last = Math.max(...ends.values().map(({ sequence }) => sequence));
-  const tail = new Tail(stream.waiting, 0, () => undefined, log);
+  const tail = context.delayed.openTail();
   const dropped: number[] = [];
   try {
     while (await tail.hasMore()) {

@@ -28,8 +28,23 @@ export async function readWaiting(stream: DelayStream, query: DelayedQuery, log:
   return { count, next, ...extent };
 }
 
+/** A virtual host's delayed messages, for the leader and for the reports on storage. */
+export interface WaitingMessages {
+  /** Reads all of them, due or not, from the first. */
+  openTail(): Tail;
+  measure(): Promise<readonly StorageUse[]>;
+}
+
+export function waitingIn(stream: DelayStream, log: Log): WaitingMessages {
+  return { openTail: () => openTail(stream, log), measure: () => measureWaiting(stream, log) };
+}
+
+function openTail(stream: DelayStream, log: Log): Tail {
+  return new Tail(stream.waiting, 0, () => undefined, log);
+}
+
 /** Divides the stream's messages and bytes among the exchanges and queues for which they wait. */
-export async function measureWaiting(stream: DelayStream, log: Log): Promise<readonly StorageUse[]> {
+async function measureWaiting(stream: DelayStream, log: Log): Promise<readonly StorageUse[]> {
   const samples = new Map<string, { kind: "queue" | "exchange"; name: string; messages: number; bytes: number }>();
   let sampledBytes = 0;
   const { scanned } = await scan(stream, { limit: MAX_MEASURED_MESSAGES }, log, ({ address }, bytes) => {
@@ -62,7 +77,7 @@ async function scan(
   let scanned = 0;
   let cost = 0;
   if (!(await stream.exists())) return { scanned, isComplete: true };
-  const tail = new Tail(stream.waiting, 0, () => undefined, log);
+  const tail = openTail(stream, log);
   const close = (): void => tail.close();
   signal?.addEventListener("abort", close);
   try {
