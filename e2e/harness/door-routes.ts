@@ -67,6 +67,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "a right on the queue or exchange": routes(`
     PUT,DELETE queues/*/*  DELETE queues/*/*/contents  POST queues/*/*/get
     GET queues/*/*/peek  GET queues/*/*/dead-letters  POST queues/*/*/move  POST queues/*/*/discard
+    PUT queues/*/*/pause  PUT queues/*/*/resume
     GET queues/*/*/count  POST queues/*/*/repair  GET queues/*/*/delayed  GET exchanges/*/*/delayed
     PUT,DELETE exchanges/*/*  POST exchanges/*/*/publish
     POST bindings/*/e/*/q/*  DELETE bindings/*/e/*/q/*/*  POST bindings/*/e/*/e/*  DELETE bindings/*/e/*/e/*/*`),
@@ -84,7 +85,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable
     PUT,DELETE vhost-limits/*/*  GET user-limits  GET user-limits/*  PUT,DELETE user-limits/*/*
     POST,DELETE vhosts/*/deletion/protection  PUT,DELETE outlets/*/*
-    GET check  GET users/without-permissions  POST users/bulk-delete
+    GET check  GET users/without-permissions  POST users/bulk-delete  POST auth/hash_password
     GET users  GET,PUT,DELETE users/*  GET users/*/permissions  GET users/*/topic-permissions
     GET permissions  GET,PUT,DELETE permissions/*/*  GET vhosts/*/permissions  GET vhosts/*/topic-permissions
     GET topic-permissions  GET,PUT,DELETE topic-permissions/*/*  DELETE topic-permissions/*/*/*

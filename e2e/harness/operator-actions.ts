@@ -54,6 +54,7 @@ export const ROWS: readonly Row[] = [
   // Looking
   { actions: [`POST ${WORK}/get {"count":9,"ackmode":"ack_requeue_true"}`], says: /"b".*"c".*"d".*"e"/ },
   { actions: ["queue dead-letters work", "queue peek work"], says: /\nb\n.*\ne\n$/s },
+  { actions: ['POST auth/hash_password {"password":"secret"}'], says: /^200 .*"ok":"/ },
   { actions: ["definitions export $F.json", "backup $F"] },
 
   // Single messages
@@ -78,6 +79,8 @@ export const ROWS: readonly Row[] = [
   },
 
   // Whole queues
+  { actions: [`PUT ${WORK}/pause`, `PUT ${WORK}/resume`], says: /^204 / },
+  { actions: ["queue pause work", "queue resume work"], says: /^resumed work/ },
   { actions: [`DELETE ${WORK}/contents`], says: /^204 4 /, leaves: { work: "" } },
   { actions: [`DELETE ${WORK}`], says: /^204 5 /, leaves: { work: null } },
   { actions: ["queue purge work"], says: /^deleted 4 messages/, leaves: { work: "" } },

@@ -3,6 +3,7 @@ import { ACCESS_FAULTS } from "./access.ts";
 import { CLUSTER_FAULTS } from "./clusters.ts";
 import type { Fault, Faults } from "./fault.ts";
 import { OPERATOR_FAULTS } from "./operators.ts";
+import { RABBITMQ_FAULTS } from "./rabbitmq.ts";
 import { REPAIRED_FAULTS } from "./repairs.ts";
 import { SHOVEL_FAULTS } from "./shovels.ts";
 import { SYNC_FAULTS } from "./syncing.ts";
@@ -15,6 +16,7 @@ export const FAULTS: Faults = {
   ...CLUSTER_FAULTS,
   ...OPERATOR_FAULTS,
   ...SHOVEL_FAULTS,
+  ...RABBITMQ_FAULTS,
   ...REPAIRED_FAULTS,
 };
 

@@ -80,6 +80,11 @@ export async function act(
   return (await page.locator(".notice span, dialog [role=alert]").textContent()) ?? "";
 }
 
+/** Closes the open dialog, and discards what was typed into it. */
+export async function cancel(page: Page): Promise<void> {
+  await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
+}
+
 /** What axe-core finds wrong, and where. */
 export async function faultsOf(page: Page): Promise<readonly string[]> {
   // Not as a script of the page: its policy would refuse it.
@@ -93,6 +98,22 @@ export async function faultsOf(page: Page): Promise<readonly string[]> {
   return violations.flatMap(({ id, nodes }) =>
     nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`),
   );
+}
+
+/** The words of the tables that are broken between two letters or digits. */
+export async function brokenWordsOf(page: Page): Promise<readonly string[]> {
+  return await page.evaluate(`[...document.querySelectorAll("td")].flatMap((cell) => {
+    const broken = [];
+    const texts = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+    for (let text = texts.nextNode(); text !== null; text = texts.nextNode())
+      for (const { 0: word, index } of text.data.matchAll(/[a-z\\d]+/gi)) {
+        const range = document.createRange();
+        range.setStart(text, index);
+        range.setEnd(text, index + word.length);
+        if (range.getClientRects().length > 1) broken.push(word);
+      }
+    return broken;
+  })`);
 }
 
 /** The addresses of a table that are broken within their digits. */

@@ -3,7 +3,7 @@ import { toName, toWord } from "@amqp/translator";
 import type { Log } from "../logger.ts";
 import type { DelayStream, PulledMessage } from "../ports/jetstream.ts";
 import type { DelayedQuery, DelayedReport, StorageUse, WaitingMessage } from "../ports/reporting/reports.ts";
-import { type Delayed, type DelayedAddress, decodeDelayed } from "../routing/delayed.ts";
+import { type Delayed, type DelayedAddress, decodeDelayed, isRetry } from "../routing/delayed.ts";
 import { Tail } from "./tail.ts";
 
 const LISTED_MESSAGES = 20;
@@ -20,16 +20,32 @@ export async function readWaiting(stream: DelayStream, query: DelayedQuery, log:
   const extent = await scan(stream, query, log, ({ address, content }) => {
     if (!isFor(address, query)) return;
     count++;
-    const { dueAt, keys, retry } = address;
-    const message = { dueAt, routingKey: keys[0] ?? "", bytes: content.body[0]?.length ?? 0, isRetry: !!retry };
+    const { dueAt, keys } = address;
+    const bytes = content.body[0]?.length ?? 0;
+    const message = { dueAt, routingKey: keys[0] ?? "", bytes, isRetry: isRetry(address) };
     next.splice(next.findLastIndex((each) => each.dueAt <= dueAt) + 1, 0, message);
     next.length = Math.min(next.length, LISTED_MESSAGES);
   });
   return { count, next, ...extent };
 }
 
+/** A virtual host's delayed messages, for the leader and for the reports on storage. */
+export interface WaitingMessages {
+  /** Reads all of them, due or not, from the first. */
+  openTail(): Tail;
+  measure(): Promise<readonly StorageUse[]>;
+}
+
+export function waitingIn(stream: DelayStream, log: Log): WaitingMessages {
+  return { openTail: () => openTail(stream, log), measure: () => measureWaiting(stream, log) };
+}
+
+function openTail(stream: DelayStream, log: Log): Tail {
+  return new Tail(stream.waiting, 0, () => undefined, log);
+}
+
 /** Divides the stream's messages and bytes among the exchanges and queues for which they wait. */
-export async function measureWaiting(stream: DelayStream, log: Log): Promise<readonly StorageUse[]> {
+async function measureWaiting(stream: DelayStream, log: Log): Promise<readonly StorageUse[]> {
   const samples = new Map<string, { kind: "queue" | "exchange"; name: string; messages: number; bytes: number }>();
   let sampledBytes = 0;
   const { scanned } = await scan(stream, { limit: MAX_MEASURED_MESSAGES }, log, ({ address }, bytes) => {
@@ -62,7 +78,7 @@ async function scan(
   let scanned = 0;
   let cost = 0;
   if (!(await stream.exists())) return { scanned, isComplete: true };
-  const tail = new Tail(stream.waiting, 0, () => undefined, log);
+  const tail = openTail(stream, log);
   const close = (): void => tail.close();
   signal?.addEventListener("abort", close);
   try {
