@@ -64,6 +64,7 @@ export class Ledger {
     for (const discard of discards) if (isAskedFor(discard, change)) this.#owed.delete(discard.message_id ?? "");
     if (change.method === "restart" && mayDrop(change)) this.#unnamed += hiddenIn(change.before);
     checkUnroutedCount(change, discards);
+    checkPauses(change);
     this.#checkConservation(change.after);
   }
 
@@ -109,7 +110,11 @@ export class Ledger {
       drop(deleted, was.listed);
     } else if (verb === "get") {
       const ids: string[] = reply?.body.map(({ payload }: { payload: string }) => payload);
-      expect("the answer", ids, idsOf(was.listed.slice(0, body.count)));
+      expect(
+        "the answer",
+        ids,
+        idsOf(was.listed.slice(0, was.isPaused && body.ackmode === "ack_requeue_false" ? 0 : body.count)),
+      );
       if (body.ackmode === "ack_requeue_true") expect("the queue", is.listed, was.listed);
       else for (const id of ids) this.received(id);
     } else if (verb === "discard" || verb === "move" || verb === "repair") {
@@ -231,4 +236,18 @@ function checkUnroutedCount(change: Change, discards: readonly Discard[]): void 
   const dropped = discards.filter(({ reason, message_id }) => reason === "unroutable" && message_id).length;
   if ((is ?? 0) - (was ?? 0) !== dropped)
     throw new Violation(`the shovels count ${(is ?? 0) - (was ?? 0)} of ${dropped} unroutable messages`);
+}
+
+/** A paused shovel forwards nothing, and a paused queue delivers nothing. */
+function checkPauses({ before, after, isOutdated }: Change): void {
+  for (const { name, state, forwarded = 0 } of after.shovels) {
+    const was = before.shovels.find((each) => each.name === name);
+    if (state === "paused" && was?.state === "paused" && forwarded > (was.forwarded ?? 0))
+      throw new Violation(`the paused shovel ${name} has forwarded messages`);
+  }
+  for (const [path, { isPaused, unacked }] of after.places) {
+    const was = before.places.get(path);
+    if (isPaused && was?.isPaused && !isOutdated && unacked > was.unacked)
+      throw new Violation(`the paused queue ${path} has delivered messages`);
+  }
 }

@@ -38,6 +38,7 @@ function ordinary(random: Random): Shovel {
       "src-predeclared": true,
       "src-queue-args": { "x-queue-type": "quorum" },
       "src-consumer-args": { "x-priority": 1 },
+      "src-consumer-name": "named",
       "ack-mode": random.pick(["on-publish", "no-ack"]),
       "dest-add-forward-headers": true,
       "dest-add-timestamp-header": true,

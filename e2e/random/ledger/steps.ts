@@ -107,6 +107,8 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ]),
   "DELETE queues/*/*": action(2, (random) => [`DELETE ${queue(random)}${random.pick(["", "?if-empty=true"])}`]),
   "DELETE queues/*/*/contents": action(1.5, (random) => [`DELETE ${queue(random)}/contents`]),
+  "PUT queues/*/*/pause": action(1.5, (random) => [`PUT ${queue(random)}/pause`]),
+  "PUT queues/*/*/resume": action(2, (random) => [`PUT ${queue(random)}/resume`]),
   "POST queues/*/*/get": action(1.5, (random) => [
     `POST ${queue(random)}/get`,
     { count: 2, ackmode: random.pick(["ack_requeue_true", "ack_requeue_false"]) },
@@ -195,6 +197,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   "PUT global-parameters/*": naming,
   "DELETE global-parameters/*": naming,
   "PUT cluster-name": bystander(["PUT cluster-name", { name: "new" }]),
+  "POST auth/hash_password": bystander(["POST auth/hash_password", { password: "p" }]),
   "PUT users/*": bystander(USER),
   "DELETE users/*": bystander(USER, ["DELETE users/$V-u"]),
   "POST users/bulk-delete": bystander(USER, ["POST users/bulk-delete", { users: ["$V-u"] }]),

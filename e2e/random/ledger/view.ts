@@ -15,6 +15,7 @@ export interface Place {
   /** Its count, which includes expired messages behind the head. */
   readonly ready: number;
   readonly unacked: number;
+  readonly isPaused?: boolean;
   readonly listed: readonly { readonly id: string; readonly sequence: number }[];
   readonly properties?: Readonly<Record<string, string>>;
 }
@@ -99,7 +100,8 @@ export class Viewer {
     for (const { name } of await this.#get(`queues/${vhost}?columns=name`)) {
       const queue = await this.#get(`queues/${vhost}/${name}`);
       if (queue === undefined) continue;
-      places.set(`queues/${vhost}/${name}`, { ready: queue.messages_ready, unacked: queue.messages_unacknowledged });
+      const { messages_ready: ready, messages_unacknowledged: unacked, state } = queue;
+      places.set(`queues/${vhost}/${name}`, { ready, unacked, isPaused: state === "paused" });
     }
     const { state } = await this.#site.manager.streams.info(vhost, { deleted_details: true });
     const sequences = Array.from({ length: state.last_seq }, (_, index) => index + 1);
@@ -169,7 +171,8 @@ function isBusy(
   { places, stored }: Counts,
   vhost: string,
 ) {
-  const waiting = src_stream === undefined ? places.get(`queues/${vhost}/${src_queue}`)?.ready : stored.length;
+  const queue = places.get(`queues/${vhost}/${src_queue}`);
+  const waiting = src_stream !== undefined ? stored.length : queue?.isPaused ? 0 : queue?.ready;
   const isSwitching = paused ? state === "running" || state === "blocked" : state === "paused";
   return state === "starting" || isSwitching || (state === "running" && (pending ?? 0) + (waiting ?? 0) > 0);
 }
