@@ -139,6 +139,7 @@ describe("on two gateways", () => {
     const inShop = (...args: string[]) => command("queue", ...args, "--vhost", "shop.eu");
     expect(await inShop("pause", "orders.paid")).toMatchObject({ code: 0, out: "paused orders.paid\n" });
     expect(JSON.parse((await inShop("list", "--json")).out)).toMatchObject([{ state: "paused" }]);
+    expect(await http().get("queues/shop.eu")).toMatchObject([{ state: "paused" }]);
     expect((await command("status")).out).toMatch(/^paused +queue orders\.paid \(vhost shop\.eu\)$/m);
     await inShop("resume", "orders.paid");
     expect((await command("status")).out).not.toContain("orders.paid");

@@ -31,6 +31,7 @@ it.for(["queue", "exchange", "stream"])("a shovel from a %s keeps its messages a
   await send(texts.slice(2));
   if (name === "queue") expect(await channel.checkQueue(name)).toMatchObject({ messageCount: 3, consumerCount: 0 });
   else await expect.poll(stateOf(http(), name)).toMatchObject({ state: "paused", forwarded: 2, pending: 3 });
+  expect((await site.command("status")).out).toContain(`paused    shovel ${name}`);
   expect((await change(name, "resume")).status).toBe(204);
   const remaining = name === "stream" ? "unlimited" : 4;
   await expect.poll(stateOf(http(), name)).toMatchObject({ state: "running", forwarded: 5, remaining });

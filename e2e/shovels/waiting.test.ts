@@ -111,6 +111,17 @@ it("a shovel binds its src-queue again when its exchange is declared again", asy
   await expect.poll(() => http().get(`exchanges/%2F/${name}/bindings/source`)).toHaveLength(1);
 });
 
+it("a shovel names its consumer, and deletes itself after its duration", async () => {
+  const { name } = await declare();
+  const options = { "src-consumer-name": "mover", "src-delete-after-duration": 4 };
+  for (const [suffix, uri] of Object.entries({ here: HERE, far: site.far() }))
+    await put(suffix, shovel({ "src-uri": uri, "src-queue": name, "dest-queue": "elsewhere", ...options }));
+  const tags = async () =>
+    (await queueOf(name)()).consumer_details.map(({ consumer_tag }: Record<string, string>) => consumer_tag);
+  await expect.poll(tags).toEqual(["mover", "mover"]);
+  await expect.poll(() => http().get("parameters/shovel")).toEqual([]);
+});
+
 describe("a message that no queue takes", () => {
   it.for([
     ["queue", "here", "typo", /routes the key 'typo' to no queue/],

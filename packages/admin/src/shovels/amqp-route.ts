@@ -57,7 +57,11 @@ export function amqpRoute(
     consume: async (endpoint, receiver) => {
       const count = deleteAfter === "queue-length" ? await endpoint.ensureQueue(queue, queueArguments) : deleteAfter;
       const total = count === "never" ? Number.POSITIVE_INFINITY : count;
-      const reading = { prefetch: Math.min(prefetch, total), arguments: shovel.consumerArguments };
+      const reading = {
+        prefetch: Math.min(prefetch, total),
+        arguments: shovel.consumerArguments,
+        tag: shovel.consumerTag,
+      };
       if (total > 0) await endpoint.consume(queue, reading, receiver);
       return total;
     },
@@ -83,7 +87,7 @@ export function amqpRoute(
     mayRequeueCopy:
       destination.queue !== undefined || (destination.exchange !== undefined && destination.key !== undefined),
   };
-  return { ...route, reconnectDelayMs };
+  return { ...route, reconnectDelayMs, lifetimeMs: shovel.lifetimeMs };
 }
 
 function describeHop(end: string, { uris, queue, exchange, key }: ShovelEnd): object {

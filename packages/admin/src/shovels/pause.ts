@@ -21,6 +21,16 @@ export async function withPause(
   return { ...resumed, isPaused };
 }
 
+/** The paused shovels of all virtual hosts. */
+export async function pausedShovels(
+  broker: BrokerManagement,
+): Promise<readonly { readonly vhost: string; readonly shovel: string }[]> {
+  const root = await broker.manage("/");
+  const parameters = root?.settings?.parameters ?? [];
+  await root?.close();
+  return parameters.filter(({ isPaused }) => isPaused).map(({ vhost, name }) => ({ vhost, shovel: name }));
+}
+
 /** Undefined if the definition allows a pause. */
 export function whyNoPause(value: unknown): string | undefined {
   if (carriesEvents(value)) {

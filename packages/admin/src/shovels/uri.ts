@@ -31,6 +31,8 @@ const PARAMETERS: ReadonlyMap<string, RegExp> = new Map([
   ["auth_mechanism", /^(plain|amqplain|external)$/i],
   ["verify", /^verify_(peer|none)$/],
   ["server_name_indication", /^[\w.-]+$/],
+  // Node.js always matches a certificate's names as HTTPS does.
+  ["customize_hostname_check", /^https$/],
   // Has no effect on a client in RabbitMQ either.
   ["fail_if_no_peer_cert", /^(true|false)$/],
   ...FILE_PARAMETERS.map((name) => [name, /./] as const),
