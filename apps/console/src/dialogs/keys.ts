@@ -183,6 +183,8 @@ export const SHOVEL_KEYS: Keys = {
   "dest-exchange-key": text("Destination routing key", "moved"),
   "src-prefetch-count": number("Prefetch", "1000"),
   "src-delete-after": choice("Delete the shovel after", "queue-length", "never"),
+  "src-delete-after-duration": number("Lifetime", "3600", "The shovel is deleted after this many seconds."),
+  "src-consumer-name": text("Consumer tag", "archiver"),
   "reconnect-delay": number("Reconnect delay", "5", "The shovel retries after this many seconds."),
   "dest-add-forward-headers": flag("Add forwarding headers"),
 };
@@ -218,7 +220,7 @@ const EVENTS_MODE = choice("NATS mode", "events");
 export const EVENTS_FROM_NATS_KEYS: Keys = {
   "nats-mode": EVENTS_MODE,
   "src-protocol": choice("Source protocol", "nats"),
-  "src-subject": text("NATS subject", "shop.>", "A final .> stands for the routing key."),
+  "src-subject": text("NATS subject", "shop.>", "The words from the first wildcard on are the routing key."),
   "src-stream": text("JetStream stream", "ORDERS", "Read the stream that stores the subject, to lose no event."),
   "src-consumer": text("JetStream consumer", "to-amqp", "The shovel creates it if it is missing."),
   "src-start-time": text("Start time", "2027-01-31T12:00:00Z", "A new consumer otherwise begins at the first event."),
@@ -238,5 +240,9 @@ export const EVENTS_TO_NATS_KEYS: Keys = {
   "src-exchange-key": text("Source binding key", "#"),
   "dest-protocol": choice("Destination protocol", "nats"),
   "dest-subject": text("NATS subject", "billing.>", "A final .> stands for the routing key."),
+  "ack-mode": {
+    ...choice("Acknowledgement", "no-ack"),
+    hint: "Required if a stream stores the subject. An outlet feeds a stream without loss.",
+  },
   "src-prefetch-count": number("Prefetch", "1000"),
 };

@@ -18,9 +18,11 @@ import {
   type Keys,
   SHOVEL_KEYS,
 } from "../dialogs/keys.ts";
+import { PauseShovel } from "../dialogs/pause.tsx";
 import { parseLocalUri } from "../dialogs/stakes/shared.ts";
 import { shovelStake, sourceLine } from "../dialogs/stakes/shovels.ts";
 import type { Route } from "../route.ts";
+import { messages } from "../words.ts";
 
 type Value = Readonly<Record<string, unknown>>;
 
@@ -29,7 +31,10 @@ type Shovel = {
   readonly name: string;
   readonly state: string;
   readonly reason?: string;
+  readonly paused?: boolean;
   readonly forwarded?: number;
+  readonly unrouted?: number;
+  readonly echoes?: number;
   readonly failed?: number;
   readonly pending?: number;
   readonly src_stream?: string;
@@ -117,6 +122,13 @@ function readsRemoteExchange(value: Value): boolean {
   return readsExchange(value) && [value["src-uri"]].flat().some((uri) => parseLocalUri(uri) === undefined);
 }
 
+/** A call's caller waits for its answer, and nothing would keep the messages of these other sources. */
+function mayPause(value: Value): boolean {
+  const kind = kindOf(value);
+  if (kind === EVENTS_FROM_NATS) return value["src-stream"] !== undefined;
+  return kind === EVENTS_TO_NATS || (kind === MESSAGES && !readsRemoteExchange(value));
+}
+
 function deletionWarning(value: Value): string {
   if (readsRemoteExchange(value)) return REMOTE_LOSS;
   return readsExchange(value) ? "The shovel's queue is unbound, and stays until it is empty." : "";
@@ -131,25 +143,20 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
   const columns: readonly Column<Shovel>[] = [
     { title: "Name", cell: ({ name }) => name },
     ...vhostColumn(route),
-    {
-      title: "State",
-      cell: ({ state, reason, failed, last_error: lastError }) => (
-        <>
-          <span class={`badge ${reason ? "bad" : state === "running" ? "good" : ""}`}>{state}</span>{" "}
-          {reason ?? (lastError && `Failed: ${failed}. The latest: ${lastError}`)}
-        </>
-      ),
-    },
+    { title: "State", cell: (shovel) => <State shovel={shovel} /> },
     { title: "Source", cell: (shovel) => <End shovel={shovel} end="src" /> },
     { title: "Destination", cell: (shovel) => <End shovel={shovel} end="dest" /> },
     { title: "Forwarded", isNumber: true, cell: ({ forwarded }) => forwarded },
     { title: "Pending", isNumber: true, cell: ({ pending }) => pending },
-    actionsColumn(({ name, vhost }) => {
+    actionsColumn(({ name, vhost, paused }) => {
       const shovel = stored.data?.find((each) => each.name === name && each.vhost === vhost);
       return (
         <div class="actions">
           {shovel !== undefined && <EditShovel shovel={shovel} />}
           {shovel !== undefined && <Restart shovel={shovel} />}
+          {shovel !== undefined && mayPause(shovel.value) && (
+            <PauseShovel vhost={vhost} name={name} isPaused={paused === true} />
+          )}
           {shovel !== undefined && (
             <Remove
               what={`the shovel ${name}`}
@@ -182,6 +189,22 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
         items={live.data}
         none="No shovels. A shovel moves messages from a queue or exchange to another, on this broker or a remote one. With a NATS end, it carries events or calls."
       />
+    </>
+  );
+}
+
+function State({ shovel }: { readonly shovel: Shovel }): JSX.Element {
+  const { state, reason, paused, unrouted, echoes, failed, last_error: lastError } = shovel;
+  const remarks = [
+    paused && state !== "paused" && "It is paused.",
+    reason ?? (lastError && `Failed: ${failed}. The latest: ${lastError}`),
+    unrouted && `No queue took ${messages(unrouted)}.`,
+    echoes && `Echoes that it skipped: ${echoes}.`,
+  ];
+  return (
+    <>
+      <span class={`badge ${reason ? "bad" : state === "running" ? "good" : ""}`}>{state}</span>{" "}
+      {remarks.filter(Boolean).join(" ")}
     </>
   );
 }
