@@ -135,7 +135,7 @@ export async function startShovel(
   { http }: Site,
   source: string,
   destination: object,
-): Promise<() => Promise<{ forwarded?: number; state?: string; reason?: string }>> {
+): Promise<() => Promise<{ forwarded?: number; unrouted?: number; state?: string; reason?: string }>> {
   const uri = `amqp://${APP.user}:${APP.password}@/%2F`;
   const path = `parameters/shovel/%2F/${source}`;
   await http.ask("PUT", path, { value: { "src-uri": uri, "src-queue": source, "dest-uri": uri, ...destination } });
@@ -147,12 +147,15 @@ export async function startShovel(
 }
 
 async function sendShovel(site: Site, message: TestMessage): Promise<string | undefined> {
-  const source = `${message.exchange}-source`;
+  // Under an unbound fixed key, the message would wait. It keeps its own key instead, which is the source's name.
+  const keepsKey = message.key === "unbound";
+  const source = `${message.exchange}-${keepsKey ? message.key : "source"}`;
   await storeIn(site, source, message);
-  const read = await startShovel(site, source, { "dest-exchange": message.exchange, "dest-exchange-key": message.key });
+  const key = keepsKey ? {} : { "dest-exchange-key": message.key };
+  const read = await startShovel(site, source, { "dest-exchange": message.exchange, ...key });
   const { reason } = await until(async () => {
     const state = await read();
-    return (state.forwarded === 1 || Boolean(state.reason)) && state;
+    return (state.forwarded === 1 || state.unrouted === 1 || Boolean(state.reason)) && state;
   });
   return reason ?? undefined;
 }

@@ -94,5 +94,7 @@ it("a start without the RabbitMQ profile refuses, and names the shovel for event
   const { http, gateway } = await serve(env);
   await define(http, "shop", fromNats("shop.>", "shop", EVENTS));
   await gateway.stop();
-  expect(await refusalToBoot({ env: { ...env, AMQP_PROFILE: "hip" } })).toContain("shovel 'shop' needs AMQP_PROFILE");
+  expect(await refusalToBoot({ env: { ...env, AMQP_PROFILE: "hip" } })).toContain(
+    "shovel 'shop' in vhost '/' needs AMQP_PROFILE",
+  );
 });
