@@ -27,12 +27,12 @@ export async function storedBytes(gateway: BootedGateway): Promise<number> {
   return (await request<{ state: { bytes: number } }>(gateway, `$JS.API.STREAM.INFO.${STREAM}`)).state.bytes;
 }
 
-/** Stores messages in the queue "jobs" past the gateway, so that it admits no room for their settlements. */
-export async function storeUnpaid({ natsUrl }: BootedGateway, count: number): Promise<void> {
+/** Stores messages in a queue past the gateway, so that it admits no room for their settlements. */
+export async function storeUnpaid({ natsUrl }: BootedGateway, count: number, queue: string = "jobs"): Promise<void> {
   const nats = await connect({ servers: natsUrl });
   const payload = encodeMessage({ body: Buffer.alloc(0) });
-  for (let left = count; left > 1; left--) nats.publish("amqp-sb.jobs.m.active", payload);
-  await nats.request("amqp-sb.jobs.m.active", payload, { timeout: 30_000 }).finally(() => nats.close());
+  for (let left = count; left > 1; left--) nats.publish(`amqp-sb.${queue}.m.active`, payload);
+  await nats.request(`amqp-sb.${queue}.m.active`, payload, { timeout: 30_000 }).finally(() => nats.close());
 }
 
 /** Sends the message in batches of this size, and then alone, until it is refused. Resolves to the number stored. */

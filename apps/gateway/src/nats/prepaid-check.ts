@@ -31,7 +31,6 @@ export async function checkPrepaidRoom(
     const missing = prepaid - space.room.clientBytes;
     if (prepaid === 0 || missing <= 0) continue;
     const cause = `its messages reserve ${size(prepaid)} for their settlements, which exceeds the limit (${space.limit})`;
-    const remedy = "raise the limit, because even a handler's sends can be refused until enough messages are received";
-    warn(name, `counts as full, because ${cause} by ${size(missing)}: ${remedy}`);
+    warn(name, `counts as full, because ${cause} by ${size(missing)}: receive messages, or raise the limit`);
   }
 }
