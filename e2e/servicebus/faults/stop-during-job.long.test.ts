@@ -234,13 +234,29 @@ it("an open transaction is a job, and an idle sender with a coordinator does not
   await stopped;
 });
 
-it.for([false, true])("a sender stays for another connection's job; with an idle receiver: %s", async (receives) => {
-  const [queue, empty, results] = [await queueWith(["job"]), await queueWith([]), await queueWith([])];
+it.for([false, true])("an idle worker that has sent leaves at once; with sessions: %s", async (requiresSession) => {
+  const [queue, empty] = [await queueWith(["job"]), await queueWith([], { requiresSession })];
   const gateway = await startStopping();
-  const [worker, sending] = [clientOf(gateway).createReceiver(queue), clientOf(gateway)];
-  const sender = sending.createSender(results);
+  const [busy, idle] = [clientOf(gateway).createReceiver(queue), clientOf(gateway)];
+  await idle.createSender(await queueWith([])).sendMessages({ body: "result" });
+  const waiting = requiresSession ? await idle.acceptSession(empty, "a") : idle.createReceiver(empty);
+  let hasLeft = false;
+  void Promise.allSettled([waiting.receiveMessages(1, { maxWaitTimeInMs: 3_600_000 })]).then(() => (hasLeft = true));
+  const message = await receiveOne(busy);
+  const { stopped } = await expectWaiting(gateway);
+  try {
+    await expect.poll(() => hasLeft, { timeout: 15_000 }).toBe(true);
+  } finally {
+    await busy.completeMessage(message);
+  }
+  await stopped;
+});
+
+it("a sender stays for another connection's job", async () => {
+  const [queue, results] = [await queueWith(["job"]), await queueWith([])];
+  const gateway = await startStopping();
+  const [worker, sender] = [clientOf(gateway).createReceiver(queue), clientOf(gateway).createSender(results)];
   await sender.sendMessages({ body: "first" });
-  if (receives) await sending.createReceiver(empty).receiveMessages(1, { maxWaitTimeInMs: 100 });
   const message = await receiveOne(worker);
   const { stopped } = await expectWaiting(gateway);
   // The port is closed, so no new connection could send this.
