@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   type Described,
   encodeMessage,
@@ -44,6 +45,18 @@ function message(input: Omit<MessageInput, "body"> = MESSAGE): Message {
 function compile(filter: string | CorrelationFilter, action?: string): ReturnType<typeof compileRule> {
   return compileRule({ name: "r", filter, ...(action !== undefined && { action }), createdAt: 0 });
 }
+
+it("the sequence number of a rule does not fall at a restart", async () => {
+  const numberAfterStart = async (messages: number): Promise<unknown> => {
+    // The query gives each start its own instance of the module.
+    const path = `../../src/descriptions/rule-properties.ts?start=${messages}`;
+    const { propertiesOf } = await import(/* @vite-ignore */ path);
+    return Array.from({ length: messages }, () => propertiesOf(message())("SequenceNumber", "sys")).at(-1);
+  };
+  const before = await numberAfterStart(400);
+  await sleep(2);
+  expect(Number(await numberAfterStart(1))).toBeGreaterThan(Number(before));
+});
 
 describe("a filter", () => {
   it.each([
