@@ -5,7 +5,7 @@
  */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
-import { join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { flushFile, flushFolder } from "./flush.ts";
 import { CONFIG_FILES, listConsumerFolders } from "./layout.ts";
@@ -93,6 +93,12 @@ export class ConsumerStates {
       return new Map();
     }
   }
+}
+
+/** Syncs one consumer's files. A consumer in memory, as for a listing or a watch, has none and costs no sync. */
+export async function syncConsumer(folder: string): Promise<void> {
+  const flushed = await Promise.all([...CONFIG_FILES, STATE_FILE].map((name) => flushFile(join(folder, name))));
+  if (flushed.includes(true)) await Promise.all([folder, dirname(folder), dirname(dirname(folder))].map(flushFolder));
 }
 
 function checksumOf(folder: string): string {

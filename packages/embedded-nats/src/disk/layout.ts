@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { codeOf, compareVersions } from "@amqp/util";
 
 export const BLOCKS_FOLDER = "msgs";
+const CONSUMERS_FOLDER = "obs";
 export const LINKS_FOLDER = "synced";
 export const CONFIG_FILES: readonly string[] = ["meta.inf", "meta.sum"];
 
@@ -28,10 +29,14 @@ export function listStreams(dataDir: string): readonly string[] {
   return listSubfolders(streamsFolder(dataDir));
 }
 
+export function consumerFolder(streamFolder: string, consumer: string): string {
+  return join(streamFolder, CONSUMERS_FOLDER, consumer);
+}
+
 /** The folders of all streams' consumers. */
 export function listConsumerFolders(dataDir: string): readonly string[] {
   return listStreams(dataDir).flatMap((stream) => {
-    const parent = join(streamsFolder(dataDir), stream, "obs");
+    const parent = join(streamsFolder(dataDir), stream, CONSUMERS_FOLDER);
     return listSubfolders(parent).map((name) => join(parent, name));
   });
 }

@@ -10,9 +10,9 @@ import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { createStreamSync } from "./confirm-sync.ts";
-import { ConsumerStates } from "./consumer-states.ts";
+import { ConsumerStates, syncConsumer } from "./consumer-states.ts";
 import { flushFolder, flushTree } from "./flush.ts";
-import { LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";
+import { consumerFolder, LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";
 import { findFileSystemObstacle } from "./probe.ts";
 import { recoverStream } from "./recovery.ts";
 import { StreamSync } from "./stream-sync.ts";
@@ -35,7 +35,6 @@ export class SyncedStore {
   readonly #closing: AbortController = new AbortController();
   readonly #syncStream: (stream: string) => Promise<void>;
   readonly #consumers: ConsumerStates;
-  #savingConsumers: Promise<unknown> = Promise.resolve();
   #protecting: Promise<unknown> | undefined;
 
   constructor(dataDir: string, log: Logger) {
@@ -78,17 +77,22 @@ export class SyncedStore {
     this.#protecting = Promise.all([this.#releaseLinks(), this.#keepSavingConsumers()]);
   }
 
-  /** Resolves when that stream is on the disk as it is now, or without a name all streams and consumers. */
-  async sync(stream?: string): Promise<void> {
-    if (stream !== undefined) await this.#syncStream(stream);
-    else await Promise.all([...listStreams(this.#dataDir).map(this.#syncStream), this.#saveConsumers()]);
+  /** Resolves when that consumer's files are on the disk, or without one the stream, or without that all streams. */
+  async sync(stream?: string, consumer?: string): Promise<void> {
+    if (stream === undefined) await Promise.all(listStreams(this.#dataDir).map((name) => this.#syncStream(name)));
+    else if (consumer === undefined) await this.#syncStream(stream);
+    else
+      await syncConsumer(consumerFolder(this.#folderOf(stream), consumer)).catch((error: unknown) =>
+        // A full disk must not keep clients from creating the consumers that drain it.
+        this.#warnOnce("a new consumer cannot be synced, so a power cut can delete it", error),
+      );
   }
 
   /** Call this after nats-server has exited. Never rejects. */
   async close(): Promise<void> {
     if (this.#protecting === undefined) return;
     this.#closing.abort();
-    await Promise.all([this.#protecting, this.#savingConsumers]);
+    await this.#protecting;
     await this.#unlink().catch((err: unknown) => this.#log.warn({ err }, "the store was not synced at the stop"));
   }
 
@@ -103,17 +107,13 @@ export class SyncedStore {
 
   async #keepSavingConsumers(): Promise<void> {
     const { signal } = this.#closing;
-    while (await sleep(SAVE_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) await this.#saveConsumers();
-  }
-
-  /** Saves one after the other. A full disk must not keep clients from creating the consumers that drain it. */
-  #saveConsumers(): Promise<unknown> {
-    this.#savingConsumers = this.#savingConsumers
-      .then(() => this.#consumers.save(this.#closing.signal))
-      .catch((error: unknown) =>
-        this.#warnOnce("the queues' positions cannot be saved, so a power cut can repeat old messages", error),
-      );
-    return this.#savingConsumers;
+    while (await sleep(SAVE_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
+      await this.#consumers
+        .save(signal)
+        .catch((error: unknown) =>
+          this.#warnOnce("the queues' positions cannot be saved, so a power cut can repeat old messages", error),
+        );
+    }
   }
 
   async #unlink(canLink: boolean = true): Promise<void> {
