@@ -137,7 +137,7 @@ jobs:
       - run: npm install --global npm@12
       - run: npm run release -- --publish
         env:
-          NPM_CONFIG_PROVENANCE: "true"
+          PNPM_CONFIG_PROVENANCE: "true"
       - uses: actions/download-artifact@v6
         with:
           pattern: archive-*
