@@ -1,5 +1,6 @@
 // Each restricted NATS user of the manual does its job, and reads no other message, record or password hash.
 import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { jetstream } from "@nats-io/jetstream";
@@ -61,18 +62,25 @@ async function watch(servers: string, user: string, inboxPrefix = "_INBOX") {
   return { nats, allSeen };
 }
 
+/** nats-server 2.16 turns this on, and then has a domain and an account in the subjects of acknowledgements. */
+const LONG_ACKS = "feature_flags { js_ack_fc_v2: true }";
+const SERVERS = [
+  ["short", ""],
+  ["long", LONG_ACKS],
+] as const;
+
 /** Starts a server and a gateway as the guide does, with the reference's users too, and runs the guide's commands. */
-async function startGuide() {
+async function startGuide(flags: string) {
   const users =
     usersIn(block("reference/nats-routes.md", "user: reader")) +
     usersIn(block("operators/nats-accounts.md", "user: audit"));
   const conf = block("users/nats-access.md", "accounts {")
     .replace("users: [", () => `users: [${users}`)
     .replace('"_R_.>"', '"_R_.>", "_INBOX_calc.>"');
-  const server = await startNats({ conf });
+  const server = await startNats({ conf: `${flags}\n${conf}` });
   const env = { NATS_URL: server.url, NATS_USER: "gateway", NATS_PASSWORD: "change-me-gateway" };
   const gateway = await bootGateway({
-    env: { ...env, AMQP_USER: "admin:secret" },
+    env: { ...env, AMQP_USER: "admin:secret", AMQP_ALLOW_UNLIMITED_STORAGE: undefined },
     args: ["--profile=rabbitmq", "--management-port=0"],
   });
   const http = new Http(managementUrl(gateway), "admin:secret");
@@ -161,45 +169,76 @@ async function handleSecrets(): Promise<void> {
   expect((await runCommand(["definitions", "export"], env)).out).toContain(SECRET);
 }
 
-it("each user in the gateway's account does its job, and reads nothing else", async () => {
-  guide = await startGuide();
-  const prefixes: Record<string, string> = {
-    reader: "_INBOX_audit",
-    publisher: "_INBOX_orders",
-    caller: "_INBOX_calc",
-  };
-  const users = [];
-  for (const [user, job] of Object.entries(JOBS))
-    users.push({ user, job, ...(await watch(guide.url, user, prefixes[user])) });
-  for (const { user, job, nats } of users) await job(nats, `job of ${user}`);
-  await handleSecrets();
-  for (const { user, allSeen } of users) {
-    const seen = await allSeen();
-    expect(seen, user).not.toContain(SECRET);
-    // The subscriber's job is to see the exchange through which two other jobs pass.
-    const own = user === "audit" ? /job of (audit|reader|publisher)/g : `job of ${user}`;
-    expect(seen.replaceAll(own, ""), user).not.toContain("job of");
-  }
-});
+it.for(SERVERS)(
+  "with %s acks, each user in the gateway's account does its job, and reads nothing else",
+  async ([, flags]) => {
+    guide = await startGuide(flags);
+    const prefixes: Record<string, string> = {
+      reader: "_INBOX_audit",
+      publisher: "_INBOX_orders",
+      caller: "_INBOX_calc",
+    };
+    const users = [];
+    for (const [user, job] of Object.entries(JOBS))
+      users.push({ user, job, ...(await watch(guide.url, user, prefixes[user])) });
+    for (const { user, job, nats } of users) await job(nats, `job of ${user}`);
+    await handleSecrets();
+    for (const { user, allSeen } of users) {
+      const seen = await allSeen();
+      expect(seen, user).not.toContain(SECRET);
+      // The subscriber's job is to see the exchange through which two other jobs pass.
+      const own = user === "audit" ? /job of (audit|reader|publisher)/g : `job of ${user}`;
+      expect(seen.replaceAll(own, ""), user).not.toContain("job of");
+    }
+  },
+);
 
-it("an application in another account does every job, and reads nothing else", async () => {
-  guide = await startGuide();
-  const { nats, allSeen } = await watch(guide.url, "shop");
-  for (const job of [JOBS.publisher, JOBS.events, JOBS.caller, JOBS.service]) await job(nats, "from the shop");
-  await jetstream(nats).publish("events.in.new", "through the stream");
-  await expectIn("inbound", "through the stream");
-  await JOBS.reader(nats, "for the shop", "gateway");
-  guide.channel.publish("orders", "out", Buffer.from("for the program"));
-  const program = block("users/nats-access.md", "apiPrefix").replace("127.0.0.1:4222", new URL(guide.url).host);
-  const cwd = fileURLToPath(new URL("..", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program], { cwd });
-  expect(stdout).toBe("for the program\n");
-  await expect.poll(() => guide.http.get("outlets")).toMatchObject([{ messages_ready: 0, messages_unacknowledged: 0 }]);
-  await handleSecrets();
-  expect(await allSeen()).not.toContain(SECRET);
-  expect((await guide.http.get("status")).troubles).not.toContainEqual(
-    expect.objectContaining({ kind: "shovel-failed" }),
-  );
+it.for(SERVERS)(
+  "with %s acks, an application in another account does every job, and reads nothing else",
+  async ([, flags]) => {
+    guide = await startGuide(flags);
+    const { nats, allSeen } = await watch(guide.url, "shop");
+    for (const job of [JOBS.publisher, JOBS.events, JOBS.caller, JOBS.service]) await job(nats, "from the shop");
+    await jetstream(nats).publish("events.in.new", "through the stream");
+    await expectIn("inbound", "through the stream");
+    const shovel = await jetstream(nats).consumers.get("EVENTS", "to-amqp");
+    await expect.poll(async () => (await shovel.info()).ack_floor.stream_seq).toBe(1);
+    await JOBS.reader(nats, "for the shop", "gateway");
+    guide.channel.publish("orders", "out", Buffer.from("for the program"));
+    const program = block("users/nats-access.md", "apiPrefix").replace("127.0.0.1:4222", new URL(guide.url).host);
+    const cwd = fileURLToPath(new URL("..", import.meta.url));
+    const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program], { cwd });
+    expect(stdout).toBe("for the program\n");
+    await expect
+      .poll(() => guide.http.get("outlets"))
+      .toMatchObject([{ messages_ready: 0, messages_unacknowledged: 0 }]);
+    await handleSecrets();
+    expect(await allSeen()).not.toContain(SECRET);
+    expect((await guide.http.get("status")).troubles).not.toContainEqual(
+      expect.objectContaining({ kind: "shovel-failed" }),
+    );
+  },
+);
+
+it.for(SERVERS)("with %s acks, an outlet feeds a stream in another account", async ([, flags]) => {
+  const manual = readFileSync(new URL("../../docs/reference/nats-routes.md", import.meta.url), "utf8");
+  const rows = [...manual.matchAll(/^\| `(\S+)` +\| a (service|stream) +\| (?:with `(to: \S+)`|unchanged)/gm)];
+  const exports = rows.map(([, subject, kind]) => `{ ${kind}: "${subject}" }`);
+  const imports = rows.map(([, subject, kind, to = ""]) => `{ ${kind}: { account: A, subject: "${subject}" }, ${to} }`);
+  const account = (user: string, lines: string) =>
+    `{ jetstream: enabled, users: [{ user: ${user}, password: p }], ${lines} }`;
+  const accounts = `A ${account("a", `exports: [${exports}]`)}, B ${account("b", `imports: [${imports}]`)}`;
+  const server = await startNats({ conf: `${flags}\naccounts { ${accounts} }` });
+  const env = { NATS_URL: server.url, NATS_USER: "a", NATS_PASSWORD: "p" };
+  const channel = await channelOf(await login((await bootGateway({ env })).port, ADMIN));
+  await channel.assertExchange("orders", "topic");
+  expect(await runCommand("outlet set jobs --exchange orders --for-stream".split(" "), env)).toMatchObject({ code: 0 });
+  const consumer = { name: "outlet+jobs", deliver_subject: "amqp-outlet.amqp.jobs" };
+  const stream = { name: "JOBS", sources: [{ name: "AMQP", consumer, external: { api: "gateway" } }] };
+  await (await server.connect({ user: "b", pass: "p" })).request("$JS.API.STREAM.CREATE.JOBS", JSON.stringify(stream));
+  channel.publish("orders", "paid", Buffer.from("job"));
+  const { consumers } = await jetstream(await server.connect({ user: "a", pass: "p" })).jetstreamManager();
+  await expect.poll(async () => (await consumers.info("AMQP", consumer.name)).ack_floor.consumer_seq).toBe(1);
 });
 
 it("the restricted logins of AMQP_AUTH=nats do their jobs, and read nothing else", async () => {

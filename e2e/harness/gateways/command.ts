@@ -4,7 +4,7 @@ import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { own } from "../owned.ts";
-import { BARE_ENV, BIN } from "./gateway.ts";
+import { BARE_ENV, BIN, DISPOSABLE_NATS, isExternal } from "./gateway.ts";
 
 /** What a command has printed, and its exit code. */
 export interface Ran {
@@ -13,10 +13,14 @@ export interface Ran {
   readonly err: string;
 }
 
+function environmentOf(args: readonly string[], env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { ...BARE_ENV, HOME: process.env.HOME, ...(isExternal({ args, env }) && DISPOSABLE_NATS), ...env };
+}
+
 /** Starts a command; `started.end` resolves when it has ended. */
 export function start(args: readonly string[], env: NodeJS.ProcessEnv = {}, input: string | Buffer = ""): Started {
   const child = spawn(process.execPath, [BIN, ...args], {
-    env: { ...BARE_ENV, HOME: process.env.HOME, ...env },
+    env: environmentOf(args, env),
     stdio: ["pipe", "pipe", "pipe"],
   });
   own(child);
@@ -66,7 +70,7 @@ const idleProcesses: Set<ChildProcess> = new Set();
 export async function runCommand(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Ran> {
   const child = [...idleProcesses].find(({ connected, killed }) => connected && !killed) ?? startReusedProcess();
   idleProcesses.delete(child);
-  child.send(JSON.stringify({ args, env: { ...BARE_ENV, HOME: process.env.HOME, ...env }, endMarker: END_MARKER }));
+  child.send(JSON.stringify({ args, env: environmentOf(args, env), endMarker: END_MARKER }));
   const [[out = "", code], [err = ""]] = await Promise.all([
     readOutput(child, child.stdout),
     readOutput(child, child.stderr),

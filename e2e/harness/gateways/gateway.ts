@@ -35,10 +35,17 @@ export interface GatewayOptions {
   readonly timeout?: number;
 }
 
-/** Accepts the risks of the tests' own NATS servers, which do not sync and admit everybody, unless a test says more. */
-export function acceptedRisks({ env, args }: Pick<GatewayOptions, "env" | "args">): NodeJS.ProcessEnv {
-  const isExternal = env?.NATS_URL !== undefined || args?.includes("--nats-url");
-  return isExternal ? { AMQP_SYNC: "interval", AMQP_ALLOW_OPEN_NATS: "1" } : {};
+/** The tests' own NATS servers admit everybody and have no storage limit, unless a test says more. */
+export const DISPOSABLE_NATS = { AMQP_ALLOW_OPEN_NATS: "1", AMQP_ALLOW_UNLIMITED_STORAGE: "1" } as const;
+
+/** Whether a gateway or command is to use a NATS server of the test's own. */
+export function isExternal({ env, args }: Pick<GatewayOptions, "env" | "args">): boolean {
+  return env?.NATS_URL !== undefined || args?.some((each) => each.startsWith("--nats-url")) === true;
+}
+
+/** Accepts the risks of the tests' own NATS servers, which do not sync either. */
+export function acceptedRisks(options: Pick<GatewayOptions, "env" | "args">): NodeJS.ProcessEnv {
+  return isExternal(options) ? { AMQP_SYNC: "interval", ...DISPOSABLE_NATS } : {};
 }
 
 /** One line of its log: the fields of a JSON line, or the text alone. */

@@ -5,6 +5,7 @@ import type { MigrateOptions, Report } from "@amqp/admin/migrate";
 import { BootError } from "@amqp/util";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { examples, machine } from "../command.ts";
+import { refuseOpenNats } from "../definitions/users.ts";
 import { clearProgress, escapeLine, print, printError, printJson, printTable, warn, withProgress } from "../output.ts";
 import { addPlace, readPlace, stoppable, visit } from "../visit.ts";
 
@@ -58,6 +59,7 @@ export function addMigrate(line: Command): void {
     const { Migration, RabbitMq } = await import("@amqp/admin/migrate");
     const rabbit = new RabbitMq(url);
     await visit({ ...readPlace(command), timeoutMs: NATS_TIMEOUT_MS }, async (broker) => {
+      if (broker.users !== undefined) await refuseOpenNats(command);
       const migration = new Migration(broker, rabbit, options, {
         report: json ? printJson : printReport,
         warn: (text) => warn(escapeLine(text)),
