@@ -2,9 +2,12 @@
 import { createHash, randomBytes } from "node:crypto";
 import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient, ServiceBusClient } from "@azure/service-bus";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { drain } from "../harness/amqplib/drain.ts";
+import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { type Ran, runCommand } from "../harness/gateways/command.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
@@ -22,8 +25,6 @@ const SETTINGS = { AMQP_SERVICEBUS: "1", AMQP_VHOSTS: "shop" };
 const folder = temporaryFolder("backup");
 const archive = join(folder, "archive");
 const liveArchive = join(folder, "live");
-/** The messages that were acknowledged after the first unacknowledged one. */
-const acknowledgedLater: string[] = [];
 /** The digests of the unacknowledged messages of the queue `work`. */
 const expected: string[] = [];
 
@@ -54,7 +55,6 @@ beforeAll(async () => {
     if (message === false) throw new Error("the queue is empty");
     if (index % 2 === 1) continue;
     channel.ack(message);
-    if (index > 0) acknowledgedLater.push(digest(message.content));
     expected.splice(expected.indexOf(digest(message.content)), 1);
   }
   await channel.close();
@@ -82,7 +82,7 @@ beforeAll(async () => {
 }, TIMEOUT_MS);
 afterAll(releaseAll);
 
-async function expectAllMessages(gateway: BootedGateway, repeated: readonly string[] = []): Promise<void> {
+async function expectAllMessages(gateway: BootedGateway): Promise<void> {
   const connection = await amqp.connect(gateway.url);
   const channel = await connection.createConfirmChannel();
   const last = Buffer.from("after the restore");
@@ -98,8 +98,8 @@ async function expectAllMessages(gateway: BootedGateway, repeated: readonly stri
     received.push(digest(message.content));
     channel.ack(message);
   });
-  await expect.poll(() => received.length, { timeout: TIMEOUT_MS }).toBeGreaterThan(expected.length + repeated.length);
-  expect(received.toSorted()).toEqual([...expected, ...repeated, digest(last)].sort());
+  await expect.poll(() => received.length, { timeout: TIMEOUT_MS }).toBeGreaterThan(expected.length);
+  expect(received.toSorted()).toEqual([...expected, digest(last)].sort());
   await channel.close();
   await connection.close();
 
@@ -142,8 +142,36 @@ it("restores the backup of a running gateway", { timeout: TIMEOUT_MS }, async ()
   const dataDir = join(folder, "live-data");
   expect(await run("restore", liveArchive, "--data-dir", dataDir)).toMatchObject(DONE);
   const gateway = await bootGateway({ dataDir, env: SETTINGS });
-  await expectAllMessages(gateway, acknowledgedLater);
+  await expectAllMessages(gateway);
   await gateway.stop();
+});
+
+it.for([{}, { AMQP_STREAM_PER_VHOST: "1" }])("a restore brings no discarded message back, with %j", async (more) => {
+  const env = { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop", ...more };
+  const [saved, dataDir] = [join(temporaryFolder("backup"), "saved"), temporaryFolder("restored")];
+  const source = await bootGateway({ env });
+  const open = async ({ port }: BootedGateway) =>
+    channelOf(await login(port, { user: "a", password: "a", vhost: "shop" }));
+  const channel = await open(source);
+  const texts = Array.from({ length: 100 }, (_, index) => `${index}`);
+  const place = ["--vhost", "shop", "--data-dir", source.dataDir];
+  for (const type of ["classic", "quorum"]) {
+    await channel.assertQueue(type, { arguments: { "x-queue-type": type } });
+    for (const text of texts) await publish(channel, "", type, text);
+    const { out } = await run("queue", "peek", type, "--json", "-n", "100", ...place);
+    const sequences = [...out.matchAll(/"sequence": ?(\d+)/g)].map(([, each]) => each).filter((_, at) => at % 5 === 4);
+    expect(await run("queue", "discard", type, "--sequence", sequences.join(), ...place)).toMatchObject({ code: 0 });
+  }
+  // A classic queue stores its checkpoint in the background.
+  await sleep(1_500);
+  expect(await run("backup", saved, "--data-dir", source.dataDir)).toMatchObject(DONE);
+  await source.stop();
+  expect(await run("restore", saved, "--data-dir", dataDir)).toMatchObject(DONE);
+  const restored = await bootGateway({ dataDir, env });
+  const reading = await open(restored);
+  for (const type of ["classic", "quorum"])
+    expect(await drain(reading, type), type).toEqual(texts.filter((_, at) => at % 5 !== 4));
+  await restored.stop();
 });
 
 it.each(["max_consumers: 1000", "max_file: 4GB, max_bytes_required: true"])(

@@ -3,9 +3,10 @@
 import { truncateSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { fake } from "@amqp/harness/fake.ts";
+import { fake, real } from "@amqp/harness/fake.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { describe, expect, it, vi } from "vitest";
+import { readConsumers } from "../src/backup/consumer-states.ts";
 import { restore } from "../src/backup/restore.ts";
 import { encodeSnapshot } from "../src/backup/snapshot-format.ts";
 import { StreamCopy } from "../src/backup/stream-copy.ts";
@@ -71,10 +72,12 @@ it.for([
       delivered: { stream_seq: 9, consumer_seq: 0 },
       ack_floor: { stream_seq: 3, consumer_seq: 0 },
       num_ack_pending: pending,
-      config: {},
+      config: real({}),
     };
+    const job = { bucket: "amqp", api: { durableConsumers: async () => [consumer] } };
+    const consumers = await readConsumers(fake(job), fake({ name: "AMQP" }));
     const chunks: Uint8Array[] = [];
-    for await (const chunk of encodeSnapshot(STATE, [fake(consumer)], Readable.from([]))) chunks.push(chunk);
+    for await (const chunk of encodeSnapshot(STATE, consumers, Readable.from([]))) chunks.push(chunk);
     expect(Buffer.concat(chunks).toString()).toContain(
       JSON.stringify({
         delivered: { consumer_seq: 0, stream_seq: position },

@@ -28,6 +28,6 @@ export async function* tracked(job: Job, stream: string, chunks: AsyncIterable<U
 }
 
 /** The names of the consumers that must exist after a restore. Others may expire. */
-export function mustExist(consumers: readonly ConsumerInfo[]): readonly string[] {
+export function mustExist(consumers: readonly Pick<ConsumerInfo, "name" | "config">[]): readonly string[] {
   return consumers.filter(({ config }) => !config.inactive_threshold && !config.mem_storage).map(({ name }) => name);
 }

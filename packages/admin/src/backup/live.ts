@@ -11,6 +11,7 @@ import type { StreamInfo } from "@amqp/jetstream";
 import { Code, unless } from "@amqp/jetstream";
 import { forEachConcurrently } from "@amqp/util";
 import type { ArchivedStream } from "./archive.ts";
+import { readConsumers } from "./consumer-states.ts";
 import type { Job } from "./job.ts";
 import { patiently, StreamCopy } from "./stream-copy.ts";
 
@@ -49,7 +50,7 @@ async function runRound(job: Job, copies: Map<string, StreamCopy>): Promise<bool
   // A stream's consumers are read in its second round, so that few messages are settled afterwards.
   for (const copy of copies.values()) {
     if (copy.consumers !== undefined) continue;
-    copy.consumers = await patiently(job, () => api.durableConsumers(copy.name));
+    copy.consumers = await patiently(job, () => readConsumers(job, copy.listed.config));
     copy.checkpointsUpTo = copy.position;
   }
   for (const [name, info] of listed) {

@@ -2,7 +2,8 @@
  * Encodes the snapshot that nats-server restores (`server/stream_backup.go` and `server/archive`): entries for the
  * stream's state, its consumers and its messages, in uncompressed chunks of an S2 stream.
  */
-import type { ArchivedMessage, ConsumerInfo } from "@amqp/jetstream/internal";
+import type { ArchivedMessage } from "@amqp/jetstream/internal";
+import type { ArchivedConsumer } from "./consumer-states.ts";
 
 const S2_START = Buffer.from("\xff\x06\x00\x00S2sTwO", "latin1");
 const S2_UNCOMPRESSED = 1;
@@ -81,7 +82,7 @@ export function isEncodedSnapshot(start: Uint8Array): boolean {
 /** `messages` yields encoded entries in the order of their sequences. */
 export async function* encodeSnapshot(
   state: SnapshotState,
-  consumers: readonly ConsumerInfo[],
+  consumers: readonly ArchivedConsumer[],
   messages: AsyncIterable<Buffer>,
 ): AsyncIterable<Uint8Array> {
   const file = (subject: string, body: Uint8Array): readonly Uint8Array[] =>
@@ -92,19 +93,11 @@ export async function* encodeSnapshot(
     Buffer.concat([
       ARCHIVE_START,
       ...json("state.json", { ...state, consumer_count: consumers.length }),
-      ...consumers.flatMap((consumer) =>
-        json(`consumers/${consumer.name}`, { config: consumer.config, state: settledState(consumer) }),
-      ),
+      ...consumers.flatMap(({ name, ...consumer }) => json(`consumers/${name}`, consumer)),
     ]),
   );
   for await (const entries of messages) yield* toChunks(entries);
   yield* toChunks(Buffer.concat(file("", EMPTY)));
-}
-
-/** JetStream does not tell which deliveries are unacknowledged, so the consumer goes back to the first of them. */
-function settledState({ delivered, ack_floor: floor, num_ack_pending: unacknowledged }: ConsumerInfo): object {
-  const { consumer_seq, stream_seq } = unacknowledged > 0 ? floor : delivered;
-  return { delivered: { consumer_seq, stream_seq }, ack_floor: { consumer_seq, stream_seq } };
 }
 
 function* toChunks(data: Buffer): Iterable<Uint8Array> {

@@ -5,10 +5,11 @@
 import { appendFile, open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isCheckpointSubject } from "@amqp/core";
-import type { ArchivedMessage, ConsumerInfo, MessageRun, StreamConfig, StreamInfo } from "@amqp/jetstream/internal";
+import type { ArchivedMessage, MessageRun, StreamConfig, StreamInfo } from "@amqp/jetstream/internal";
 import { mayHaveDeposedLeader } from "@amqp/jetstream/internal";
 import { retry } from "@amqp/util";
 import { type ArchivedStream, writeSnapshot } from "./archive.ts";
+import type { ArchivedConsumer } from "./consumer-states.ts";
 import { type Job, mustExist, POLL_INTERVAL_MS, tracked } from "./job.ts";
 import { decodeEntries, type Entry, encodeEntry, encodeSnapshot } from "./snapshot-format.ts";
 
@@ -29,7 +30,7 @@ export class StreamCopy {
   /** The stream as last listed. Messages below its first sequence are left out of the snapshot. */
   listed: StreamInfo;
   /** The durable consumers, once they have been read. */
-  consumers: readonly ConsumerInfo[] | undefined;
+  consumers: readonly ArchivedConsumer[] | undefined;
   /** A later checkpoint may settle a message that has moved to a stream which was read before, so it is left out. */
   checkpointsUpTo: number = 0;
   readonly #job: Job;

@@ -162,7 +162,7 @@ export function parseUpdated(answer: string): ConsumerState | undefined {
   return "error" in info ? undefined : toState(info);
 }
 
-function toState(info: ConsumerInfo): ConsumerState {
+export function toState(info: ConsumerInfo): ConsumerState {
   const { config, delivered, ack_floor: floor, num_ack_pending: ackPending } = info;
   // The difference of consumer sequences includes redeliveries; that of stream sequences includes other queues'
   // messages.

@@ -70,7 +70,7 @@ export function withOwnStream(namespace: TenantScope): TenantScope {
 }
 
 /** A tenant's part of the subjects on which its gateways call each other. */
-export function rpcScope({ org }: TenantScope): string {
+export function rpcScope({ org }: Pick<TenantScope, "org">): string {
   return `@${org}.`;
 }
 

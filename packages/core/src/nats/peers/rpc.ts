@@ -18,7 +18,8 @@ import {
   RpcTimeout,
 } from "../../gateways/rpc.ts";
 import type { Held, JetStreamListener } from "../../ports/jetstream.ts";
-import { decodeHeld, encodeHeld } from "./held.ts";
+import { encodeHeld } from "./held.ts";
+import { heldSubject, requestHeld } from "./held-query.ts";
 
 interface Call {
   readonly question: string;
@@ -188,8 +189,6 @@ function unanswered(error: unknown, gateway: string, question: string): Error {
 
 /** Names in one message: a name has 200 octets at most, and a message 1 MiB by default. */
 const MAX_NAMES_PER_MESSAGE = 1_000;
-/** How long a leader may take to find out which messages clients hold. */
-const HELD_TIMEOUT_MS = 5_000;
 
 /** The calls of the leader that trims the stream to the leaders of all virtual hosts. */
 export class TrimCalls {
@@ -207,7 +206,7 @@ export class TrimCalls {
     this.#connection = connection;
     // No gateway or organisation has a `$` in its name.
     this.#missing = `_AMQP.${bucket}.${within}$trimmed`;
-    this.#held = `_AMQP.${bucket}.${within}$held`;
+    this.#held = heldSubject(bucket, within);
     this.#subscriptions = [
       connection.client.subscribe(this.#missing, {
         callback: (error, message) => {
@@ -233,13 +232,8 @@ export class TrimCalls {
   }
 
   /** Asks which messages of a consumer are held. Undefined if nobody answers. */
-  async held(consumer: string): Promise<Held | undefined> {
-    try {
-      const answer = await this.#connection.client.request(this.#held, consumer, { timeout: HELD_TIMEOUT_MS });
-      return decodeHeld(answer.data);
-    } catch {
-      return undefined;
-    }
+  held(consumer: string): Promise<Held | undefined> {
+    return requestHeld(this.#connection.client, this.#held, consumer);
   }
 
   close(): void {
