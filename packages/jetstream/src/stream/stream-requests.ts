@@ -11,6 +11,7 @@ import type { ConnectionGuard } from "../connection/connection.ts";
 import { Consumers } from "../consume/consumers.ts";
 import type { StreamSettings } from "../provision/rules.ts";
 import { StreamClock } from "../util/nats-time.ts";
+import { withSharedCreation } from "./identity.ts";
 import { orUnlimited } from "./room.ts";
 
 /** A stream's size and position. */
@@ -91,7 +92,7 @@ export class StreamRequests {
     const info = await this.requests.read<StreamInfo>(`STREAM.INFO.${this.name}`, undefined, timeoutMs);
     this.clock.sawInfo(info, info.state.last_seq);
     this.domain = info.domain ?? "";
-    return info;
+    return withSharedCreation(info);
   }
 
   /** Like {@link info}, but resolves to undefined if there is no such stream. */
