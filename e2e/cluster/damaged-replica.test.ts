@@ -1,10 +1,13 @@
 // One of three servers has lost messages from the middle of its copy, which NATS does not notice.
 import { rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { checkNats } from "../../apps/gateway/src/nats/check.ts";
 import { drainMessages } from "../harness/amqplib/drain.ts";
 import { publish } from "../harness/amqplib/logins.ts";
+import type { BootedGateway } from "../harness/gateways/booted.ts";
+import { isLongRun } from "../harness/long-run.ts";
 import type { ClusterServer } from "../harness/nats/cluster.ts";
 import { until } from "../harness/patience.ts";
 import { openGateway, startCluster } from "../harness/sites/cluster.ts";
@@ -12,8 +15,22 @@ import { openGateway, startCluster } from "../harness/sites/cluster.ts";
 /** They fill three files. */
 const MESSAGES = 40;
 const BODY = "x".repeat(500_000);
+/** Longer than a start takes that compares no replicas, and than the proof that they differ. */
+const PROOF_MS = 6_000;
 
-it("check names a damaged replica, and its remedy brings every message back", async () => {
+const refusalsOf = ({ lines }: BootedGateway) => lines.map(({ msg }) => msg).filter((msg) => msg.includes("its store"));
+
+/** Restarts a server without a part of its second file of a stream. */
+async function damage(victim: ClusterServer, stream: string): Promise<void> {
+  await victim.kill("SIGTERM");
+  const files = join(victim.storeDir, "jetstream", "$G", "streams", stream, "msgs");
+  truncateSync(join(files, "2.blk"), 2_000_000);
+  // As after a crash.
+  rmSync(join(files, "index.db"));
+  await victim.start();
+}
+
+it("check and a starting gateway name a damaged replica, and their remedy brings every message back", async () => {
   const cluster = await startCluster();
   const meta = cluster.server(await until(async () => (await cluster.server("n1").metaLeader()) ?? false));
   const victim = cluster.servers.find((server) => server !== meta) as ClusterServer;
@@ -35,12 +52,7 @@ it("check names a damaged replica, and its remedy brings every message back", as
   await until(async () => (await victim.copy("AMQP")).messages === MESSAGES);
   for (const stream of ["AMQP", "KV_amqp"]) await cluster.moveLeader(meta.name, stream);
 
-  await victim.kill("SIGTERM");
-  const files = join(victim.storeDir, "jetstream", "$G", "streams", "AMQP", "msgs");
-  truncateSync(join(files, "2.blk"), 2_000_000);
-  // As after a crash.
-  rmSync(join(files, "index.db"));
-  await victim.start();
+  await damage(victim, "AMQP");
   await cluster.healthy();
   const { messages } = await victim.copy("AMQP");
   expect(messages).toBeLessThan(MESSAGES);
@@ -48,10 +60,60 @@ it("check names a damaged replica, and its remedy brings every message back", as
     .poll(check)
     .toEqual([expect.stringMatching(`^failed AMQP: its replicas differ \\(${victim.name} has ${messages} messages,`)]);
 
+  // The damaged server leads, so that the stream's own state is wrong too.
+  await cluster.moveLeader(victim.name, "AMQP");
+  let hasStarted = false;
+  const starting = openGateway(cluster).finally(() => (hasStarted = true));
+  await sleep(PROOF_MS);
+  expect(hasStarted).toBe(false);
+  await cluster.moveLeader(meta.name, "AMQP");
+
   await victim.kill();
+  const { gateway: waiting, channel: reading } = await starting;
+  expect(refusalsOf(waiting)).toEqual([expect.stringContaining(`stop the NATS server ${victim.name},`)]);
   rmSync(victim.storeDir, { recursive: true });
   await victim.start();
   await until(async () => (await victim.copy("AMQP")).messages === MESSAGES);
   await expect.poll(check).toEqual([]);
-  expect(await drainMessages((await openGateway(cluster)).channel, "q")).toHaveLength(MESSAGES);
+  expect(await drainMessages(reading, "q")).toHaveLength(MESSAGES);
+  expect(refusalsOf(waiting)).toHaveLength(1);
+});
+
+const TENANT = { AMQP_VHOSTS: "shop", AMQP_STREAM_PER_VHOST: "1" };
+
+it.for([
+  { kind: "the message stream", type: "quorum", vhost: "/", subject: "amqp.x" },
+  ...(isLongRun
+    ? [
+        { kind: "a tenant's stream", type: "classic", vhost: "shop", subject: "amqp-v.>" },
+        { kind: "a stream queue", type: "stream", vhost: "/", subject: "amqp-q.>" },
+      ]
+    : []),
+])("a running gateway pauses for a damaged replica of $kind, until its server is stopped", async (scene) => {
+  const cluster = await startCluster();
+  const meta = cluster.server(await until(async () => (await cluster.server("n1").metaLeader()) ?? false));
+  const victim = cluster.servers.find((server) => server !== meta) as ClusterServer;
+  await cluster.observeFrom(meta);
+  const { gateway, open } = await openGateway(cluster, TENANT);
+  const channel = await open(scene.vhost);
+  await channel.assertQueue("q", { arguments: { "x-queue-type": scene.type } });
+  await Promise.all(Array.from({ length: MESSAGES }, () => publish(channel, "", "q", BODY)));
+  const names = await cluster.ask<{ streams: string[] }>("STREAM.NAMES", JSON.stringify({ subject: scene.subject }));
+  const [stream = ""] = names?.streams ?? [];
+  await until(async () => (await victim.copy(stream)).messages >= MESSAGES);
+
+  await damage(victim, stream);
+  await expect
+    .poll(() => refusalsOf(gateway), { timeout: 40_000 })
+    .toEqual([expect.stringContaining(`stream ${stream} `)]);
+  expect(refusalsOf(gateway)[0]).toContain(`stop the NATS server ${victim.name},`);
+  await expect.poll(() => open(scene.vhost).then(Boolean, () => false)).toBe(false);
+
+  await victim.kill("SIGTERM");
+  const reading = await until(() => open(scene.vhost).catch(() => false as const));
+  const received = new Set<unknown>();
+  await reading.prefetch(MESSAGES);
+  const options = scene.type === "stream" ? { arguments: { "x-stream-offset": "first" } } : {};
+  await reading.consume("q", (message) => received.add(message), options);
+  await expect.poll(() => received.size).toBe(MESSAGES);
 });
