@@ -1,6 +1,7 @@
 /** `@amqp/embedded-nats`: a supervised nats-server, and the sync of its store. Any release may change these exports. */
 
 export { createStreamSync } from "./disk/confirm-sync.ts";
+export { createFedStreamsSync } from "./disk/fed-streams.ts";
 export { flushTree } from "./disk/flush.ts";
 export { returnToOwner } from "./disk/ownership.ts";
 export { syncsBeforeConfirm } from "./disk/synced-store.ts";

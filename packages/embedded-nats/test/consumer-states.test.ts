@@ -24,8 +24,10 @@ it.each([
   };
   mkdirSync(folder, { recursive: true });
   write({ "meta.inf": "{}", "meta.sum": "first", "o.dat": "saved" });
-  await new ConsumerStates(dataDir).save(new AbortController().signal);
+  await new ConsumerStates(dataDir, async () => undefined).save(new AbortController().signal);
   write(damage);
-  expect(new ConsumerStates(dataDir).restore()).toEqual(expected === "saved" ? [folder] : []);
+  expect(new ConsumerStates(dataDir, async () => undefined).restore({ afterPowerCut: true })).toEqual(
+    expected === "saved" ? [folder] : [],
+  );
   expect(readFileSync(join(folder, "o.dat"), "utf8")).toBe(expected);
 });

@@ -2,8 +2,10 @@
 // sync fails.
 import { encodeProperties } from "@amqp/codec";
 import { startNats } from "@amqp/harness/nats/server.ts";
+import { PATIENCE } from "@amqp/harness/patience.ts";
 import { openBucket } from "@amqp/topology";
 import { expect, it, onTestFinished } from "vitest";
+import type { NatsJetStream } from "../../src/nats/jetstream.ts";
 import { withSyncedWrites } from "../../src/nats/persistence.ts";
 import type { JetStream, PublishOutcome, PublishSink } from "../../src/ports/jetstream.ts";
 import { bytes, NONE, open } from "./harness.ts";
@@ -19,7 +21,7 @@ async function start() {
     synced.push(stream);
     throw new Error("EIO");
   };
-  const opened = await open(server, { syncStream });
+  const opened = await open(server, { syncStream, syncFedStreams: () => syncStream("FED") });
   onTestFinished(async () => {
     await opened.close();
     await server.stop();
@@ -70,4 +72,15 @@ it("a declaration in a tenant's part of the bucket is not confirmed if the sync 
   const bucket = withSyncedWrites(await openBucket(delivering), () => syncStream("KV_amqp"));
   const record = bytes(JSON.stringify({ durable: true, exclusive: null }));
   await expect(bucket.within("t.shop.").create("q.orders", record)).rejects.toThrow("EIO");
+});
+
+it.for<[string, (js: NatsJetStream) => Promise<unknown>]>([
+  ["trim", (js) => js.trim(1, () => undefined)],
+  ["purge", (js) => js.purge(SUBJECT, 2, () => undefined)],
+  ["removal", (js) => js.remove([1], () => undefined)],
+])("a %s deletes nothing if the sync of the fed streams fails", async ([, remove]) => {
+  const { js, delivering } = await start();
+  await delivering.request(SUBJECT, "x", { timeout: PATIENCE });
+  await expect(remove(js)).rejects.toThrow("EIO");
+  expect(await js.streamState()).toMatchObject({ messages: 1 });
 });

@@ -2,6 +2,9 @@
  * A synced copy of all consumers' states. nats-server renames an unsynced file over a consumer's state, which a power
  * cut leaves empty on XFS. The queue would then repeat every message that the stream still stores. The copy is one
  * file, so it costs one sync.
+ *
+ * A consumer that feeds a stream has the opposite problem: its state can reach the disk before the fed messages do. The
+ * copy is written only after they are synced, so a power cut sets such a consumer back to the copy.
  */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
@@ -12,6 +15,11 @@ import { CONFIG_FILES, listConsumerFolders } from "./layout.ts";
 
 const COPY_FILE = "consumers.json";
 const STATE_FILE = "o.dat";
+/**
+ * For a consumer that is too new for the copy. Without a state it would start at the stream's end. The bytes are the
+ * magic number and version, the ack floor and the last delivery (each delivery 1 at sequence 0), and two empty lists.
+ */
+const FIRST_STATE: string = Buffer.of(22, 2, 1, 0, 1, 0, 0, 0).toString("base64");
 const CONSUMERS_PER_TURN = 100;
 /** The kernel has written an older file by itself. */
 const WRITTEN_BACK_MS = 60_000;
@@ -30,24 +38,30 @@ interface SavedState {
 
 export class ConsumerStates {
   readonly #dataDir: string;
+  readonly #syncFedStreams: () => Promise<void>;
   /** The saved states, by the consumer's folder. */
   #saved: ReadonlyMap<string, SavedState> = new Map();
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, syncFedStreams: () => Promise<void>) {
     this.#dataDir = dataDir;
+    this.#syncFedStreams = syncFedStreams;
   }
 
   /**
-   * Puts back the states that are lost, and returns the folders of their consumers. Call it before nats-server starts.
+   * Puts back the states that are lost or may be ahead, and returns the folders of their consumers. Call it before
+   * nats-server starts.
    */
-  restore(): readonly string[] {
+  restore({ afterPowerCut }: { readonly afterPowerCut: boolean }): readonly string[] {
     const saved = this.#readCopy();
     return listConsumerFolders(this.#dataDir).filter((folder) => {
       const copy = saved.get(relative(this.#dataDir, folder));
+      const state = copy?.checksum === checksumOf(folder) ? copy.state : "";
+      const stored = read(folder, STATE_FILE);
       // A file system can extend a file before it writes the data.
-      if (!copy?.state || (read(folder, STATE_FILE)[0] ?? 0) !== 0 || copy.checksum !== checksumOf(folder))
-        return false;
-      writeFileSync(join(folder, STATE_FILE), copy.state, { encoding: "base64", mode: 0o600, flush: true });
+      const isLost = state !== "" && (stored[0] ?? 0) === 0;
+      const mayBeAhead = afterPowerCut && feedsStream(folder) && stored.toString("base64") !== state;
+      if (!isLost && !mayBeAhead) return false;
+      writeFileSync(join(folder, STATE_FILE), state || FIRST_STATE, { encoding: "base64", mode: 0o600, flush: true });
       return true;
     });
   }
@@ -75,6 +89,7 @@ export class ConsumerStates {
       isChanged = true;
     }
     if (!isChanged && states.size === this.#saved.size) return;
+    await this.#syncFedStreams();
     const path = join(this.#dataDir, COPY_FILE);
     const entries = [...states].map(([folder, state]) => [relative(this.#dataDir, folder), state]);
     await writeFile(`${path}.new`, JSON.stringify(entries), { mode: 0o600, flush: true });
@@ -99,6 +114,11 @@ export class ConsumerStates {
 export async function syncConsumer(folder: string): Promise<void> {
   const flushed = await Promise.all([...CONFIG_FILES, STATE_FILE].map((name) => flushFile(join(folder, name))));
   if (flushed.includes(true)) await Promise.all([folder, dirname(folder), dirname(dirname(folder))].map(flushFolder));
+}
+
+/** Only sources and mirrors acknowledge by flow control. */
+function feedsStream(folder: string): boolean {
+  return read(folder, "meta.inf").includes('"ack_policy":"flow_control"');
 }
 
 function checksumOf(folder: string): string {

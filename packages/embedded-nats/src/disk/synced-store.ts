@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { createStreamSync } from "./confirm-sync.ts";
 import { ConsumerStates, syncConsumer } from "./consumer-states.ts";
+import { createFedStreamsSync } from "./fed-streams.ts";
 import { flushFolder, flushTree } from "./flush.ts";
 import { consumerFolder, LINKS_FOLDER, listStreams, streamsFolder } from "./layout.ts";
 import { findFileSystemObstacle } from "./probe.ts";
@@ -20,6 +21,8 @@ import { StreamSync } from "./stream-sync.ts";
 /** Exists while the store has links. It names the page cache that holds the store's unsynced data. */
 const MARKER_FILE = "synced.id";
 const RELEASE_INTERVAL_MS = 500;
+/** A power cut loses what an application's own sources have copied within this time. */
+const FED_INTERVAL_MS = 500;
 const SAVE_INTERVAL_MS = 3_000;
 
 /** Whether the gateway that runs on this folder syncs before it confirms. */
@@ -34,6 +37,7 @@ export class SyncedStore {
   readonly #warnings: Set<string> = new Set();
   readonly #closing: AbortController = new AbortController();
   readonly #syncStream: (stream: string) => Promise<void>;
+  readonly #syncFedStreams: () => Promise<void>;
   readonly #consumers: ConsumerStates;
   #protecting: Promise<unknown> | undefined;
 
@@ -41,19 +45,21 @@ export class SyncedStore {
     this.#dataDir = dataDir;
     this.#log = log;
     this.#syncStream = createStreamSync(dataDir, log);
-    this.#consumers = new ConsumerStates(dataDir);
+    this.#syncFedStreams = createFedStreamsSync(dataDir, this.#syncStream);
+    this.#consumers = new ConsumerStates(dataDir, this.#syncFedStreams);
   }
 
   /** Call this before nats-server starts. A killed process loses no cached data, so only a new cache needs a repair. */
   async recover(): Promise<void> {
+    const wasInterrupted = syncsBeforeConfirm(this.#dataDir);
+    const afterPowerCut = wasInterrupted && this.#hasNewCache();
     // The states are restored also after an orderly stop, which does not sync the latest states.
-    for (const folder of this.#consumers.restore()) {
+    for (const folder of this.#consumers.restore({ afterPowerCut })) {
       const text = "the machine stopped before a queue's position was synced: it repeats its latest messages";
       this.#log.warn({ consumer: basename(folder) }, text);
     }
-    if (!syncsBeforeConfirm(this.#dataDir)) return;
-    const cache = identifyPageCache(this.#dataDir);
-    if (cache === undefined || cache !== readFileSync(join(this.#dataDir, MARKER_FILE), "utf8")) {
+    if (!wasInterrupted) return;
+    if (afterPowerCut) {
       for (const stream of listStreams(this.#dataDir)) {
         const repairs = recoverStream(this.#folderOf(stream));
         if (repairs.restoredFiles + repairs.droppedMessages === 0) continue;
@@ -68,13 +74,14 @@ export class SyncedStore {
   }
 
   /**
-   * Links every block, and from then on releases the links that are no longer needed and saves the consumers' states.
+   * Links every block, and from then on releases the links that are no longer needed, syncs the streams with
+   * sources, and saves the consumers' states.
    */
   async protect(): Promise<void> {
     writeFileSync(join(this.#dataDir, MARKER_FILE), identifyPageCache(this.#dataDir) ?? "", { flush: true });
     await Promise.all([this.#dataDir, dirname(this.#dataDir)].map((path) => flushFolder(path).catch(() => false)));
     await this.#eachStream((stream) => stream.syncMessages());
-    this.#protecting = Promise.all([this.#releaseLinks(), this.#keepSavingConsumers()]);
+    this.#protecting = Promise.all([this.#releaseLinks(), this.#keepSyncingFedStreams(), this.#keepSavingConsumers()]);
   }
 
   /** Resolves when that consumer's files are on the disk, or without one the stream, or without that all streams. */
@@ -96,6 +103,11 @@ export class SyncedStore {
     await this.#unlink().catch((err: unknown) => this.#log.warn({ err }, "the store was not synced at the stop"));
   }
 
+  #hasNewCache(): boolean {
+    const cache = identifyPageCache(this.#dataDir);
+    return cache === undefined || cache !== readFileSync(join(this.#dataDir, MARKER_FILE), "utf8");
+  }
+
   async #releaseLinks(): Promise<void> {
     const { signal } = this.#closing;
     while (await sleep(RELEASE_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
@@ -103,6 +115,14 @@ export class SyncedStore {
         this.#warnOnce("the store cannot be synced, so deleted blocks keep their disk space", error),
       );
     }
+  }
+
+  async #keepSyncingFedStreams(): Promise<void> {
+    const { signal } = this.#closing;
+    while (await sleep(FED_INTERVAL_MS, true, { signal, ref: false }).catch(() => false))
+      await this.#syncFedStreams().catch((error: unknown) =>
+        this.#warnOnce("a stream with sources cannot be synced", error),
+      );
   }
 
   async #keepSavingConsumers(): Promise<void> {
