@@ -76,6 +76,13 @@ describe("deploy/", () => {
     expect([...named].filter((name) => !known.has(name))).toEqual([]);
   });
 
+  it("states no sync for servers that it does not configure, and limits the storage of each deployment", () => {
+    const manifest = read("kubernetes/gateway.yaml");
+    expect(manifest).toContain('{ name: AMQP_SYNC, value: "" }');
+    for (const text of [manifest, read("docker/compose.yaml")]) expect(text).toContain("AMQP_STREAM_MAX_BYTES");
+    expect(read("production/nats.conf")).toMatch(/max_file: \d/);
+  });
+
   it("lets NATS drop a failed machine within seconds, because that machine gets its share of calls until then", () => {
     expect(Number(/^ping_interval: "(\d+)s"$/m.exec(read("production/nats.conf"))?.[1])).toBeLessThanOrEqual(5);
   });

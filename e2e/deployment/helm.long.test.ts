@@ -1,6 +1,6 @@
 // The Helm chart and the plain manifests, on an API server without nodes. The pods run as processes, on other
 // addresses.
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { type ConfirmChannel, connect } from "amqplib";
@@ -101,6 +101,27 @@ describe.skipIf(lacksHelm)("the chart", () => {
   const podsOf = (objects: ReturnType<typeof render>) =>
     objects.flatMap(({ spec }) => (spec?.jobTemplate?.spec ?? spec)?.template ?? []);
 
+  it("gives every pod of the gateway's image the chart's version, unless a digest names the image", () => {
+    const imagesWith = (image: object) =>
+      new Set(
+        podsOf(render({ image })).flatMap(({ spec }) => spec.containers.map((each: { image: string }) => each.image)),
+      );
+    const { appVersion } = parse(read(root, CHART, "Chart.yaml"));
+    expect(imagesWith({ repository: "own" })).toEqual(new Set([`own:${appVersion}`]));
+    expect(imagesWith({ repository: "own", digest: DIGEST })).toEqual(new Set([`own@${DIGEST}`]));
+  });
+
+  it.each([
+    ["the same format", (own: string) => own, 0],
+    ["a chart that names no format", () => "", 0],
+    ["a later format", (own: string) => `${Number(own) + 1}`, 1],
+  ])("decides about a rollback from %s before anything changes", (_, running, status) => {
+    const RUNNING = running(render({}).find(({ data }) => data?.format).data.format);
+    const hook = render({}).find(({ metadata }) => metadata.annotations?.["helm.sh/hook"] === "pre-rollback");
+    const [program, ...args] = hook.spec.template.spec.containers[0].command;
+    expect(spawnSync(program, args, { env: { PATH: process.env.PATH, RUNNING } })).toMatchObject({ status });
+  });
+
   it("keeps every password in a Secret", () => {
     const parameters = [{ component: "shovel", value: { "src-uri": "amqp://ada:hunter2@old" } }];
     const env = { NATS_PASSWORD: "hunter2", AMQP_USER: "ada:hunter2" };
@@ -123,7 +144,7 @@ describe.skipIf(lacksHelm)("the chart", () => {
     for (const { metadata } of objects)
       expect(metadata.labels).toMatchObject({ team: "mq", "app.kubernetes.io/instance": "amqp" });
     const pods = podsOf(objects);
-    expect(pods).toHaveLength(4);
+    expect(pods).toHaveLength(5);
     for (const { metadata, spec } of pods) {
       expect(metadata.labels).toMatchObject({ team: "mq", tier: "data" });
       expect(spec).toMatchObject({

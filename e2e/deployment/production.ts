@@ -125,7 +125,7 @@ export class Production {
       program: ["env", "-C", this.mount(`gateway-${index + 1}`), process.execPath, BIN],
       args: [...management, "--host", "127.0.0.1", "--port", "none", "--tls-port", `${this.amqpPorts[index]}`, ...args],
       // The deployment's own files must satisfy the start.
-      env: { AMQP_SYNC: "", AMQP_ALLOW_OPEN_NATS: "", ...this.env, ...env },
+      env: { AMQP_SYNC: "", AMQP_ALLOW_OPEN_NATS: "", AMQP_ALLOW_UNLIMITED_STORAGE: "", ...this.env, ...env },
     });
     this.gateways[index] = gateway;
     return gateway;

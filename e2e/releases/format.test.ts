@@ -221,6 +221,6 @@ it("migrates each NATS account", async () => {
 });
 
 it("repeats the number in the Helm chart, which stops all gateways when it changes", () => {
-  const chart = new URL("../../deploy/helm/amqp/templates/gateway.yaml", import.meta.url);
-  expect(readFileSync(chart, "utf8")).toContain(`$format := "${FORMAT}"`);
+  const chart = new URL("../../deploy/helm/amqp/templates/_helpers.tpl", import.meta.url);
+  expect(readFileSync(chart, "utf8")).toContain(`"amqp.format" }}${FORMAT}{{`);
 });

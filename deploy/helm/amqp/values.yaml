@@ -8,6 +8,7 @@ mode: single
 # Required: the image of deploy/docker/Dockerfile.
 image:
   repository: ""
+  # The default is the chart's version. The chart stops all gateways for a new format only if the image has that version.
   tag: ""
   # sha256:..., with or without a tag.
   digest: ""

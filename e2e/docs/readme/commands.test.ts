@@ -18,6 +18,7 @@ import { type Block, blocks, root } from "./documents.ts";
 const isElsewhere = ({ document, code }: Block): boolean =>
   document === "docs/operators/runbook.md" ||
   document === "docs/operators/backup.md" ||
+  document === "docs/operators/kubernetes.md" ||
   document === "docs/users/nats.md" ||
   document === "docs/users/mqtt.md" ||
   document === "docs/reference/nats-routes.md" ||

@@ -1,5 +1,8 @@
 {{- define "amqp.gateway" }}{{ .Release.Name }}-gateway{{ end }}
 
+{{/* The number of the protocol and the stored format that the image of this chart has. */}}
+{{- define "amqp.format" }}12{{ end }}
+
 {{- define "amqp.port" }}{{ ternary 5671 5672 .Values.tls.enabled }}{{ end }}
 
 {{- define "amqp.scheme" }}{{ ternary "amqps" "amqp" .Values.tls.enabled }}{{ end }}
@@ -87,7 +90,8 @@ topologySpreadConstraints:
 {{/* The fields that all containers share. Takes root, the workload's values, and optionally an image and resources. */}}
 {{- define "amqp.container" -}}
 {{- $image := .root.Values.image -}}
-image: {{ .image | default (print $image.repository (empty $image.tag | ternary "" (print ":" $image.tag)) (empty $image.digest | ternary "" (print "@" $image.digest))) | quote }}
+{{- $tag := $image.tag | default (empty $image.digest | ternary .root.Chart.AppVersion "") -}}
+image: {{ .image | default (print $image.repository (empty $tag | ternary "" (print ":" $tag)) (empty $image.digest | ternary "" (print "@" $image.digest))) | quote }}
 {{- with $image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}

@@ -3,8 +3,8 @@
 {{- if not .Values.backup }}
 {{- fail "--reuse-values leaves out the defaults of new values: use --reset-then-reuse-values, or pass your values again" }}
 {{- end }}
-{{- if not (and .Values.image.repository (or .Values.image.tag .Values.image.digest)) }}
-{{- fail "set image.repository and image.tag or image.digest to an image of deploy/docker/Dockerfile" }}
+{{- if not .Values.image.repository }}
+{{- fail "set image.repository to an image of deploy/docker/Dockerfile, tagged with the chart's version" }}
 {{- end }}
 {{- if not .Values.existingSecret }}
 {{- fail "there is no default password: set existingSecret to a Secret with the files of deploy/production/create-secrets.sh" }}
@@ -43,5 +43,5 @@
 {{- end }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "amqp.gateway" .) | dig "data" "mode" $mode }}
 {{- if ne $installed $mode }}
-{{- fail (printf "this release has mode=%s, and another mode would start without its messages: keep the mode, or restore a backup into a new release" $installed) }}
+{{- fail (printf "this release has mode=%s, and another mode would start without its messages: keep the mode, or uninstall the release and restore a backup" $installed) }}
 {{- end }}
