@@ -45,3 +45,31 @@ jobs:
         with:
           name: coverage
           path: coverage
+  kubernetes:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    env:
+      IMAGE: localhost/amqp-gateway
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
+      - uses: azure/setup-helm@v4
+      - uses: helm/kind-action@v1
+        with:
+          cluster_name: amqp
+      - name: Give the cluster the images of this commit and of the last recorded release
+        run: |
+          version=$(node -p 'require("./package.json").version')
+          release=$(find e2e/releases -mindepth 1 -maxdepth 1 -type d -printf '%f\n' | git rev-list --max-count=1 --stdin)
+          docker build -f deploy/docker/Dockerfile -t "$IMAGE:$version" .
+          git archive "$release" | docker build -f deploy/docker/Dockerfile -t "$IMAGE:previous" -
+          kind load docker-image --name amqp "$IMAGE:$version" "$IMAGE:previous"
+          kind get kubeconfig --name amqp >"$RUNNER_TEMP/kubeconfig"
+      - run: npm run test:long -- e2e/deployment/kubernetes
+        env:
+          AMQP_TEST_KUBECONFIG: ${{ runner.temp }}/kubeconfig
+          AMQP_TEST_IMAGE: ${{ env.IMAGE }}

@@ -13,7 +13,7 @@ export const IMAGE = "docker.io/library/amqp-gateway";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const DOCKERFILE = join(root, "deploy/docker/Dockerfile");
 /** Debian's slim image has all of these. */
-const PROGRAMS = "sh env dirname sed grep install rm uname id cat readlink flock find chown setpriv".split(" ");
+const PROGRAMS = "sh env dirname sed grep install rm uname id cat readlink flock find chown setpriv sleep".split(" ");
 
 const stdoutOf = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { cwd: root, encoding: "utf8", stdio: "pipe" }).trim();
