@@ -6,6 +6,7 @@ import { OPERATOR_FAULTS } from "./operators.ts";
 import { RABBITMQ_FAULTS } from "./rabbitmq.ts";
 import { REPAIRED_FAULTS } from "./repairs.ts";
 import { SHOVEL_FAULTS } from "./shovels.ts";
+import { STORAGE_FAULTS } from "./storage.ts";
 import { SYNC_FAULTS } from "./syncing.ts";
 
 export const ROOT: URL = new URL("../../", import.meta.url);
@@ -18,6 +19,7 @@ export const FAULTS: Faults = {
   ...SHOVEL_FAULTS,
   ...RABBITMQ_FAULTS,
   ...REPAIRED_FAULTS,
+  ...STORAGE_FAULTS,
 };
 
 /**

@@ -13,7 +13,7 @@ import { connect } from "amqplib";
 import rhea from "rhea";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { publish } from "../../harness/amqplib/logins.ts";
-import { BIN, type Gateway } from "../../harness/gateways/gateway.ts";
+import { BIN, DISPOSABLE_NATS, type Gateway } from "../../harness/gateways/gateway.ts";
 import { Http } from "../../harness/gateways/http.ts";
 import { connectionString, putToken, tokenFor } from "../../harness/servicebus/entity-file.ts";
 import { receiveOne } from "../../harness/servicebus/namespace.ts";
@@ -178,7 +178,7 @@ export class Clients {
   }
 
   command(...args: string[]): Promise<void> {
-    const env = { ...process.env, ...this.#site.env(this.#slot) };
+    const env = { ...process.env, ...DISPOSABLE_NATS, ...this.#site.env(this.#slot) };
     return new Promise((resolve, reject) =>
       execFile(process.execPath, [BIN, ...args], { env }, (error) => (error ? reject(error) : resolve())),
     );
