@@ -6,9 +6,10 @@ import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { bootGateway } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { temporaryFolder } from "../harness/owned.ts";
 import { until } from "../harness/patience.ts";
-import { openGateway, startCluster } from "../harness/sites/cluster.ts";
+import { startCluster } from "../harness/sites/cluster.ts";
 
 it("a restored cluster reports no loss, whichever server leads, also on a replaced volume", async () => {
   const source = await bootGateway({ env: { AMQP_PROFILE: "rabbitmq" } });
@@ -28,7 +29,9 @@ it("a restored cluster reports no loss, whichever server leads, also on a replac
   const replaced = cluster.servers.find(({ name }) => name !== meta && name !== leaders.at(-1)) ?? cluster.server("n1");
   const kept = cluster.servers.find((server) => server !== replaced) ?? replaced;
   await cluster.observeFrom(kept);
-  const { gateway, channel } = await openGateway(cluster);
+  // Only a process of its own logs why it ends.
+  const gateway = await startGateway({ env: { NATS_URL: cluster.urls } });
+  const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest" }));
   await replaced.kill("SIGTERM");
   rmSync(replaced.storeDir, { recursive: true });
   await replaced.start();

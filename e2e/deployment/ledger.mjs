@@ -1,5 +1,5 @@
 // A client for a pod of the gateway's image, which has amqplib. It prints what the broker has confirmed and delivered.
-// `run` publishes numbered messages to two queues and consumes one of them, for ever. `read` empties the other.
+// `run` publishes numbered messages to two queues and consumes one of them, for ever. `read` reads the other.
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -31,8 +31,14 @@ async function run(channel) {
 
 /** @param {import("amqplib").ConfirmChannel} channel */
 async function read(channel) {
-  for (let message = await channel.get("app.quorum"); message; message = await channel.get("app.quorum"))
-    console.log(`received ${message.content}`);
+  const { messageCount } = await channel.checkQueue("app.quorum");
+  const { promise, resolve } = Promise.withResolvers();
+  let received = 0;
+  await channel.consume("app.quorum", (message) => {
+    console.log(`received ${message?.content}`);
+    if (++received === messageCount) resolve(undefined);
+  });
+  if (messageCount > 0) await promise;
   console.log("empty");
   process.exit();
 }
