@@ -17,4 +17,11 @@ export { QueueTraffic } from "./queue/client/traffic.ts";
 export type { Keep } from "./retention/trim-pace.ts";
 export { isCheckpointSubject } from "./storage/checkpoints.ts";
 export { withSharedWatch } from "./storage/shared-watch.ts";
-export { rpcScope, TenantJetStream, type TenantScope, toTenantScope, withOwnStream } from "./storage/tenant.ts";
+export {
+  OWN_STREAM_ROOT,
+  rpcScope,
+  TenantJetStream,
+  type TenantScope,
+  toTenantScope,
+  withOwnStream,
+} from "./storage/tenant.ts";

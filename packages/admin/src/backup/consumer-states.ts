@@ -2,6 +2,7 @@
  * The consumers' states for the backup of a running broker. JetStream does not tell which deliveries are
  * unacknowledged, but the gateway that serves a queue does. Any other consumer goes back to the first of them.
  */
+import { OWN_STREAM_ROOT, rpcScope } from "@amqp/core";
 import { askHeld, type Held } from "@amqp/core/nats";
 import type { ConsumerInfo, StreamConfig } from "@amqp/jetstream/internal";
 import { forEachConcurrently } from "@amqp/util";
@@ -19,10 +20,16 @@ export async function readConsumers({ api, bucket }: Job, stream: StreamConfig):
   await forEachConcurrently(await api.durableConsumers(stream.name), QUEUES_AT_ONCE, async (info) => {
     const { name, config, delivered, ack_floor: floor, num_ack_pending: unacknowledged } = info;
     const hasHoles = unacknowledged > 0 && delivered.consumer_seq - floor.consumer_seq > unacknowledged;
-    const held = hasHoles ? await askHeld(api.requests.connection.client, bucket, stream, info) : undefined;
+    const held = hasHoles ? await askHeld(api.requests.connection.client, bucket, scopeOf(stream), info) : undefined;
     consumers.push({ name, config, state: (held && exactState(info, held)) ?? earliestState(info) });
   });
   return consumers;
+}
+
+/** The gateways of a tenant that has its own stream answer on subjects of their own. */
+function scopeOf({ subjects }: StreamConfig): string {
+  const [root, org = ""] = subjects[0]?.split(".") ?? [];
+  return root === OWN_STREAM_ROOT ? rpcScope({ org }) : "";
 }
 
 function earliestState({ delivered, ack_floor: floor, num_ack_pending: unacknowledged }: ConsumerInfo): object {

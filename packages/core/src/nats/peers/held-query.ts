@@ -1,8 +1,7 @@
 /** Asks the gateways which messages of a queue's consumer are unsettled, for the trim and for a backup. */
-import type { ConsumerInfo, StreamConfig } from "@amqp/jetstream/internal";
+import type { ConsumerInfo } from "@amqp/jetstream/internal";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Held } from "../../ports/jetstream.ts";
-import { OWN_STREAM_ROOT, rpcScope } from "../../storage/tenant.ts";
 import { toState } from "../queue-consumers.ts";
 import { decodeHeld } from "./held.ts";
 
@@ -27,11 +26,9 @@ export async function requestHeld(client: NatsConnection, subject: string, queue
 export async function askHeld(
   client: NatsConnection,
   bucket: string,
-  { subjects }: StreamConfig,
+  within: string,
   consumer: ConsumerInfo,
 ): Promise<Held | undefined> {
   const { queue, queueId } = toState(consumer);
-  if (queueId === 0) return undefined;
-  const [root, org = ""] = subjects[0]?.split(".") ?? [];
-  return await requestHeld(client, heldSubject(bucket, root === OWN_STREAM_ROOT ? rpcScope({ org }) : ""), queue);
+  return queueId === 0 ? undefined : await requestHeld(client, heldSubject(bucket, within), queue);
 }
