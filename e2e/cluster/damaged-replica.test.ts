@@ -1,12 +1,11 @@
 // One of three servers has lost messages from the middle of its copy, which NATS does not notice.
 import { rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { checkNats } from "../../apps/gateway/src/nats/check.ts";
 import { drainMessages } from "../harness/amqplib/drain.ts";
 import { publish } from "../harness/amqplib/logins.ts";
-import type { BootedGateway } from "../harness/gateways/booted.ts";
+import { failToStart, type Gateway } from "../harness/gateways/gateway.ts";
 import { isLongRun } from "../harness/long-run.ts";
 import type { ClusterServer } from "../harness/nats/cluster.ts";
 import { until } from "../harness/patience.ts";
@@ -15,10 +14,9 @@ import { openGateway, startCluster } from "../harness/sites/cluster.ts";
 /** They fill three files. */
 const MESSAGES = 40;
 const BODY = "x".repeat(500_000);
-/** Longer than a start takes that compares no replicas, and than the proof that they differ. */
-const PROOF_MS = 6_000;
 
-const refusalsOf = ({ lines }: BootedGateway) => lines.map(({ msg }) => msg).filter((msg) => msg.includes("its store"));
+const refusalsOf = ({ lines }: Pick<Gateway, "lines">) =>
+  lines.map(({ msg }) => msg).filter((msg) => msg.includes("its store"));
 
 /** Restarts a server without a part of its second file of a stream. */
 async function damage(victim: ClusterServer, stream: string): Promise<void> {
@@ -62,21 +60,18 @@ it("check and a starting gateway name a damaged replica, and their remedy brings
 
   // The damaged server leads, so that the stream's own state is wrong too.
   await cluster.moveLeader(victim.name, "AMQP");
-  let hasStarted = false;
-  const starting = openGateway(cluster).finally(() => (hasStarted = true));
-  await sleep(PROOF_MS);
-  expect(hasStarted).toBe(false);
+  const refused = await failToStart({ env: { NATS_URL: cluster.urls }, stopAt: "the broker serves nobody" });
+  expect(refusalsOf(refused)).toEqual([expect.stringContaining(`stop the NATS server ${victim.name},`)]);
   await cluster.moveLeader(meta.name, "AMQP");
 
   await victim.kill();
-  const { gateway: waiting, channel: reading } = await starting;
-  expect(refusalsOf(waiting)).toEqual([expect.stringContaining(`stop the NATS server ${victim.name},`)]);
+  const { gateway: serving, channel: reading } = await openGateway(cluster);
   rmSync(victim.storeDir, { recursive: true });
   await victim.start();
   await until(async () => (await victim.copy("AMQP")).messages === MESSAGES);
   await expect.poll(check).toEqual([]);
   expect(await drainMessages(reading, "q")).toHaveLength(MESSAGES);
-  expect(refusalsOf(waiting)).toHaveLength(1);
+  expect(refusalsOf(serving)).toEqual([]);
 });
 
 const TENANT = { AMQP_VHOSTS: "shop", AMQP_STREAM_PER_VHOST: "1" };
@@ -103,9 +98,7 @@ it.for([
   await until(async () => (await victim.copy(stream)).messages >= MESSAGES);
 
   await damage(victim, stream);
-  await expect
-    .poll(() => refusalsOf(gateway), { timeout: 40_000 })
-    .toEqual([expect.stringContaining(`stream ${stream} `)]);
+  await expect.poll(() => refusalsOf(gateway)).toEqual([expect.stringContaining(`stream ${stream} `)]);
   expect(refusalsOf(gateway)[0]).toContain(`stop the NATS server ${victim.name},`);
   await expect.poll(() => open(scene.vhost).then(Boolean, () => false)).toBe(false);
 

@@ -20,7 +20,8 @@ export interface RunningBroker {
   close(reason?: string): Promise<void>;
   /**
    * Resolves when the stream or the topology's bucket was deleted, or with a `StorageRolledBack` when NATS has lost
-   * data, or with `LoginsRequired`. Close it, and open another one.
+   * data, or with `LoginsRequired`, or when a replica is damaged. Close it, and open another one, which fails until the
+   * server of that replica is stopped.
    * Never with NATS accounts: each is opened again by itself.
    */
   readonly lost: Promise<Error>;
