@@ -1,6 +1,6 @@
 // No confirmed message is lost to a shovel or an operator's action, and every report equals the change.
 import { afterAll, expect, it } from "vitest";
-import { ROUTE_NAMES } from "../../../packages/admin/src/http/management/routes/routes.ts";
+import { MANAGEMENT_ROUTES } from "../../harness/door-routes.ts";
 import { SEED } from "../../harness/long-run.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
@@ -11,7 +11,9 @@ import { ACTIONS, drawSteps, drawTour } from "./steps.ts";
 afterAll(releaseAll);
 
 it("has an action for each route that changes something", () => {
-  expect(Object.keys(ACTIONS).sort()).toEqual(ROUTE_NAMES.filter((name) => !name.startsWith("GET ")).sort());
+  // Another test compares this list with the API's table of routes.
+  const routes = Object.values(MANAGEMENT_ROUTES).flat();
+  expect(Object.keys(ACTIONS).sort()).toEqual(routes.filter((name) => !name.startsWith("GET ")).sort());
 });
 
 it("the ledger holds for every action, and for a few seeds", async () => {
