@@ -17,6 +17,9 @@ const COMPONENT = "dropped-delays";
 const NOTES_LOCK = "dropped-delays.notes";
 const SWEEP_LOCK = "dropped-delays.sweep";
 const BATCH_MESSAGES = 512;
+/** A pass reads the whole stream, so the next one waits this many times as long, and serves the notes of that time. */
+const REST_RATIO = 9;
+const MAX_REST_MS = 10_000;
 
 /** The last message at the deletion. A stream that was replaced or has lost its end reuses sequences, but no times. */
 interface StreamEnd {
@@ -69,10 +72,12 @@ export function sweepDroppedDelays(context: LeaderContext): void {
     context.mutex.run(SWEEP_LOCK, async () => {
       const notes = notesOf(context);
       if (notes.length === 0) return;
+      const start = performance.now();
       await removeMessages(context, new Map(notes.map(({ name, value }) => [name, value as StreamEnd])));
       // A second deletion of the same name has replaced its note, which stays for the next pass.
       const isOpen = (each: Parameter): boolean => !notes.some((note) => isDeepStrictEqual(note, each));
       await changeNotes(context, () => context.topology.settings().parameters?.filter(isOpen));
+      await context.lifetime.sleep(Math.min(MAX_REST_MS, REST_RATIO * (performance.now() - start)));
     }),
   );
 }
