@@ -51,6 +51,21 @@ it("a pause returns the messages that a blocked shovel holds, and its source doe
   expect(await drain(channel, "held")).toEqual(["kept"]);
 });
 
+it("a shovel that counts its queue's length consumes again after a purge during its pause", async () => {
+  const channel = await open();
+  await channel.assertQueue("counted");
+  await publish("", "counted", ["purged"]);
+  const destination = { "dest-exchange": "amq.direct", "dest-exchange-key": "counted" };
+  await put("counted", shovel({ "src-queue": "counted", "src-delete-after": "queue-length", ...destination }));
+  await expect.poll(stateOf(http(), "counted")).toMatchObject({ state: "blocked", pending: 1 });
+  await change("counted", "pause");
+  await expect.poll(stateOf(http(), "counted")).toMatchObject({ state: "paused" });
+  await channel.purgeQueue("counted");
+  await change("counted", "resume");
+  await expect.poll(stateOf(http(), "counted")).toMatchObject({ state: "running" });
+  expect(await channel.checkQueue("counted")).toMatchObject({ consumerCount: 1 });
+});
+
 it("a shovel whose source cannot keep its messages is refused", async () => {
   const channel = await open();
   await channel.assertQueue("fleeting", { autoDelete: true });
@@ -71,7 +86,8 @@ it("a shovel whose source cannot keep its messages is refused", async () => {
   }
   await put("edited", shovel({ "src-queue": "in", "dest-queue": "out" }));
   await change("edited", "pause");
-  expect((await put("edited", remote)).body.reason).toContain("resume the shovel before this change");
+  for (const value of [remote, shovel({ "src-queue": "log", "dest-queue": "out" })])
+    expect((await put("edited", value)).body.reason).toContain("resume the shovel before this change");
   expect((await change("missing", "pause")).status).toBe(404);
 });
 

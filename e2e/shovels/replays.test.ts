@@ -177,6 +177,11 @@ describe("an event keeps", () => {
       },
       { fields: { routingKey: "" }, properties: large, content: Buffer.from("spilled") },
     ]);
+    await channel.assertExchange("front", "fanout");
+    await channel.bindExchange("shop", "front", "#");
+    await publish("front", "eu", ["through another exchange"]);
+    await expect.poll(stateOf(http(), "replay")).toSatisfy(({ forwarded, echoes }) => forwarded + echoes > 6);
+    expect(await stateOf(http(), "replay")()).toMatchObject({ forwarded: 3, echoes: 4 });
   });
 
   it("its place among the events that fit, whatever the shovel would add", async () => {

@@ -141,6 +141,45 @@ describe("a message that no queue takes", () => {
     expect(await drain(channel, name)).toEqual(TEXTS);
   });
 
+  it.for(["typo", undefined])("waits for a delayed exchange with the fixed key %s", async (key) => {
+    const { name, channel } = await declare("x-delayed-message", { arguments: { "x-delayed-type": "direct" } });
+    if (key !== undefined) await channel.bindQueue(name, name, "right");
+    await channel.assertQueue(`${name}-source`);
+    await publish("", `${name}-source`, ["later"], { headers: { "x-delay": 100 } });
+    await put(name, shovel({ "src-queue": `${name}-source`, "dest-exchange": name, "dest-exchange-key": key }));
+    await expect.poll(stateOf(http(), name)).toSatisfy(hasTried);
+    expect(await stateOf(http(), name)()).toMatchObject({ state: "blocked", forwarded: 0 });
+    await channel.bindQueue(name, name, key ?? `${name}-source`);
+    expect((await site.next(name)).message.content.toString()).toBe("later");
+  });
+
+  it("waits for an unused exchange although its shovel looks like an inlet", async () => {
+    const [{ name }, source] = [await declare(), "lookalike"];
+    await (await open()).assertQueue(source);
+    await publish("", source, TEXTS);
+    const uris = { "src-uri": "amqp:///%2F", "dest-uri": "amqp:///%2F" };
+    await put(source, shovel({ ...uris, "src-queue": source, "dest-exchange": name }));
+    await expect.poll(stateOf(http(), source)).toSatisfy(hasTried);
+    expect(await stateOf(http(), source)()).toMatchObject({ state: "blocked", forwarded: 0 });
+  });
+
+  it("outlasts the delivery limit of another broker's queue through restarts, and keeps its key", async () => {
+    const [source, { name, channel }] = [await declare("fanout"), await declare()];
+    const queue = `${source.name}-quorum`;
+    await channel.assertQueue(queue, { arguments: { "x-queue-type": "quorum", "x-delivery-limit": 2 } });
+    await channel.bindQueue(queue, source.name, "");
+    await publish(source.name, "own", ["kept"]);
+    await put(name, shovel({ "src-uri": site.far(), "src-queue": queue, "dest-exchange": name }));
+    for (let restart = 1; restart <= 3; restart++) {
+      await expect.poll(stateOf(http(), name), { message: "the held message" }).toMatchObject({ pending: 1 });
+      await expect.poll(stateOf(http(), name)).toMatchObject({ state: "blocked" });
+      await http().ask("DELETE", `shovels/vhost/%2F/${name}/restart`);
+    }
+    await expect.poll(stateOf(http(), name), { message: "the held message" }).toMatchObject({ pending: 1 });
+    await channel.bindQueue(name, name, "own");
+    expect((await site.next(name)).message.content.toString()).toBe("kept");
+  });
+
   it("waits for its queue in the default exchange of another virtual host", async () => {
     const { name } = await declare();
     await http().ask("PUT", "vhosts/other", {});
@@ -189,4 +228,17 @@ describe("a message that no queue takes", () => {
     if (receiver.endsWith("exchange")) expect(await drain(alternate.channel, alternate.name)).toEqual(TEXTS);
     else expect(await consumers.info("AMQP", consumer)).toMatchObject({ num_pending: 21 });
   });
+});
+
+it("a blocked shovel repeats only its first message, which the other queues of another broker get again", async () => {
+  const { name, channel } = await declare("fanout");
+  const full = `${name}-full`;
+  await channel.assertQueue(full, { arguments: { "x-max-length": 0, "x-overflow": "reject-publish" } });
+  for (const queue of [name, full]) await channel.bindQueue(queue, name, "");
+  await put(name, shovel({ ...(await filled("queue")), "dest-uri": site.far(), "dest-exchange": name }));
+  const received: string[] = [];
+  await channel.consume(name, (message) => received.push(`${message?.content}`), { noAck: true });
+  await until(() => received.filter((text) => text === TEXTS[0]).length >= 3);
+  const others = received.filter((text) => text !== TEXTS[0]);
+  expect(others).toEqual([...new Set(others)]);
 });

@@ -1,5 +1,5 @@
 /** The ends of a pump between two AMQP 0-9-1 brokers, either of which may be this one. */
-import { changeProperties } from "@amqp/protocols";
+import { changeProperties, fromRequeuedCopy } from "@amqp/protocols";
 import type { Logger } from "pino";
 import { parseShovel, type ShovelEnd } from "./definition.ts";
 import { type LocalEndpoint, prepareDestination } from "./endpoint.ts";
@@ -46,6 +46,9 @@ export function amqpRoute(
   // The own queue is declared with its binding.
   const queueArguments = source.queue === undefined ? undefined : source.queueArguments;
   let queue = "";
+  let total: number | undefined;
+  // Any publisher can write a copy's header, so it may choose a key, but no exchange.
+  const restoresKey = destination.exchange !== undefined && source.uris.some(({ host }) => host !== "");
   const route: PumpRoute = {
     openSource: opener(source, name, options),
     prepareSource: async (endpoint) => {
@@ -56,7 +59,7 @@ export function amqpRoute(
     },
     consume: async (endpoint, receiver) => {
       const count = deleteAfter === "queue-length" ? await endpoint.ensureQueue(queue, queueArguments) : deleteAfter;
-      const total = count === "never" ? Number.POSITIVE_INFINITY : count;
+      total ??= count === "never" ? Number.POSITIVE_INFINITY : count;
       const reading = {
         prefetch: Math.min(prefetch, total),
         arguments: shovel.consumerArguments,
@@ -67,11 +70,13 @@ export function amqpRoute(
     },
     openDestination: opener(destination, name, options),
     prepareDestination: (endpoint) => prepareDestination(endpoint, destination, reconnectDelayMs),
-    address: ({ exchange: own, routingKey, properties, body }, progress) => {
+    address: (message, progress) => {
+      const { exchange: own, properties, body } = message;
       const exchange = destination.queue === undefined ? (destination.exchange ?? own) : "";
       return {
         exchange,
-        routingKey: destination.queue ?? destination.key ?? routingKey,
+        routingKey:
+          destination.queue ?? destination.key ?? (restoresKey ? fromRequeuedCopy(message) : message).routingKey,
         ...ruleFor(exchange, routing),
         isForwarded,
         sourceQueue: mayCircle ? queue : undefined,
@@ -84,8 +89,7 @@ export function amqpRoute(
         body,
       };
     },
-    mayRequeueCopy:
-      destination.queue !== undefined || (destination.exchange !== undefined && destination.key !== undefined),
+    mayRequeueCopy: (destination.queue ?? destination.exchange) !== undefined,
   };
   return { ...route, reconnectDelayMs, lifetimeMs: shovel.lifetimeMs };
 }

@@ -7,13 +7,10 @@ import type { Logger } from "pino";
 import { toPrefetch } from "./definition.ts";
 import { type LocalEndpoint, requireExchange } from "./endpoint.ts";
 import { joinProperties, readEventProperties } from "./events/properties.ts";
-import { adoptInlet, type Inlet, queueArgumentsIn } from "./inlets.ts";
+import { adoptInlet, guardOf, type Inlet, queueArgumentsIn } from "./inlets.ts";
 import { type PumpRoute, receiveDeliveries, unlessInvalid } from "./pump-route.ts";
 import { stableId } from "./stable-id.ts";
-import { type Routing, ruleFor } from "./unroutable.ts";
-
-/** Its publishers publish to the exchange, as AMQP clients do. */
-const ROUTING: Routing = { hasFixedKey: false, keepsBacklog: false };
+import { ruleFor } from "./unroutable.ts";
 
 interface InletOptions {
   readonly log: Logger;
@@ -39,6 +36,8 @@ export function inletRoute(
     // The added properties must not cost a message that fits only without them.
     return source.checkMessage(completed)?.name === "message-too-large" ? message : completed;
   };
+  // An inlet's publishers publish to the exchange, as AMQP clients do. An ordinary shovel can look like an inlet.
+  let keepsBacklog = true;
   return {
     openSource: openAmqp,
     prepareSource: async (source) => {
@@ -47,6 +46,7 @@ export function inletRoute(
       await adoptInlet(source.management, inlet).catch((err: unknown) =>
         log.warn({ err, vhost, shovel: name }, "an inlet could not be guarded"),
       );
+      keepsBacklog = guardOf(source.management, name) === undefined;
     },
     consume: async (source, receiver) => {
       await source.subscribe(
@@ -58,8 +58,10 @@ export function inletRoute(
     },
     openDestination: openAmqp,
     prepareDestination: (destination) => requireExchange(destination, inlet.exchange),
-    address: (message, progress, destination) =>
-      unlessInvalid({ ...message, ...ruleFor(inlet.exchange, ROUTING), isForwarded, progress }, destination),
+    address: (message, progress, destination) => {
+      const rule = ruleFor(inlet.exchange, { hasFixedKey: false, keepsBacklog });
+      return unlessInvalid({ ...message, ...rule, isForwarded, progress }, destination);
+    },
     mayRequeueCopy: false,
   };
 }

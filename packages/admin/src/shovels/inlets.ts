@@ -66,7 +66,7 @@ function guardedNames({ settings }: Management): readonly string[] {
   return settings === undefined ? [] : [...inletGuardsIn(settings).keys()];
 }
 
-function guardOf({ settings, inspector }: Management, name: string): InletGuard | undefined {
+export function guardOf({ settings, inspector }: Management, name: string): InletGuard | undefined {
   const guard = settings && inletGuardsIn(settings).get(name);
   return guard?.queueId === inspector.idOf("queue", name) ? guard : undefined;
 }

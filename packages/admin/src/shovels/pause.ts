@@ -46,7 +46,13 @@ export function whyNoPause(value: unknown): string | undefined {
   return "x-stream-offset" in consumerArguments ? LOSES_POSITION : undefined;
 }
 
-async function whyQueueAllowsNoPause(broker: BrokerManagement, value: unknown): Promise<string | undefined> {
+/** Refuses a change after which a paused shovel could not stay paused. @throws InvalidShovel */
+export function refuseChange(reason: string | undefined): void {
+  if (reason !== undefined)
+    throw new InvalidShovel(`resume the shovel before this change: it could not stay paused, because ${reason}`);
+}
+
+export async function whyQueueAllowsNoPause(broker: BrokerManagement, value: unknown): Promise<string | undefined> {
   const source: ShovelEnd | undefined = carriesEvents(value) ? eventSource(value) : parseShovel(value).source;
   const local = source?.uris.find(({ host }) => host === "");
   if (source?.queue === undefined || local === undefined) return undefined;

@@ -52,12 +52,12 @@ export interface PumpRoute<Source = Endpoint, Destination = Endpoint, Outgoing =
    * and when the source has lost its binding.
    */
   prepareSource(source: Source, receiver: PumpReceiver): Promise<unknown>;
-  /** Resolves to the number of messages after which the pump is done; only the first answer counts. */
+  /** Resolves to the number of messages after which the pump is done, which is the same at each call. */
   consume(source: Source, receiver: PumpReceiver): Promise<number>;
   openDestination(lost: (error: Error) => void, signal: AbortSignal): Promise<Destination>;
   prepareDestination(destination: Destination): Promise<unknown>;
   address(message: RelayedMessage, progress: StoreProgress, destination: Destination): Outgoing | Skipped;
-  /** False if messages keep their exchange or routing key, which a copy in the source queue does not have. */
+  /** False if messages keep their exchange, which a copy in the source queue does not have. */
   readonly mayRequeueCopy: boolean;
 }
 

@@ -1,8 +1,10 @@
 /** The rules for a shovel of events that depend on the streams of the gateway's NATS account. */
-import type { ManagedBroker } from "@amqp/broker/managed";
+import type { BrokerManagement, ManagedBroker } from "@amqp/broker/managed";
 import type { Management } from "@amqp/protocols";
+import type { Parameter } from "@amqp/topology";
 import { toShellWord } from "../../util/shell.ts";
 import { checkEventSubject } from "../calls/subjects.ts";
+import { refuseChange, whyQueueAllowsNoPause } from "../pause.ts";
 import { InvalidShovel } from "../uri.ts";
 import { carriesEvents, type EventDefinition, parseEvents } from "./definition.ts";
 
@@ -39,10 +41,11 @@ export async function describeLossyStream(root: Management, name: string, value:
 
 /** Checks a shovel that an operator saves, which an import does not. @throws InvalidShovel */
 export async function checkStreams(
-  broker: Broker,
+  broker: Broker & BrokerManagement,
   root: Management,
-  { name, value, isNew }: { readonly name: string; readonly value: unknown; readonly isNew: boolean },
+  { name, value, isPaused, isNew }: Parameter & { readonly isNew: boolean },
 ): Promise<void> {
+  if (isPaused) refuseChange(await whyQueueAllowsNoPause(broker, value));
   if (carriesEvents(value)) await refuseOwnStream(broker, parseEvents(value));
   const loss = isNew ? await describeLossyStream(root, name, value) : undefined;
   if (loss !== undefined) throw new InvalidShovel(loss);

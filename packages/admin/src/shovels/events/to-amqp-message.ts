@@ -82,6 +82,9 @@ function readEvent(event: NatsEvent, listed: ListedHeaders): Brought {
     seen === undefined && encoded !== undefined
       ? Trail.inAmqp(encoded.properties, body)
       : Trail.inNats(seen, natsHeader(event, "Message-Id") ?? plain.messageId, body);
-  const archived = origin && routePlaces(origin.vhost, origin.exchange, origin.routingKey, event.subject);
-  return { own, body, origin, trail: archived ? carried.after(archived) : carried };
+  // A binding between exchanges can have brought it from its origin to the outlet's exchange.
+  const places = [origin, origin && readOrigin({ ...event, headers: [] })].flatMap((each) =>
+    each === undefined ? [] : routePlaces(each.vhost, each.exchange, each.routingKey, event.subject),
+  );
+  return { own, body, origin, trail: origin === undefined ? carried : carried.after(places) };
 }
