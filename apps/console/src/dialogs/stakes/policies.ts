@@ -2,6 +2,7 @@
 import { get, pathOf, type Queue } from "../../api/api.ts";
 import { duration, messages, plural } from "../../words.ts";
 import type { Line, Stake } from "../at-stake.ts";
+import { POLICY_KEYS } from "../keys.ts";
 import { describeCount, heldIn, naming, queuesIn } from "./shared.ts";
 
 export interface Policy {
@@ -23,20 +24,35 @@ const QUEUE_TYPES: Readonly<Record<string, string>> = {
   exchanges: "none",
 };
 
-/** The queues for which the policy has the highest priority among `others`. @throws SyntaxError */
+const STREAM_KEYS: readonly string[] = ["max-age", "max-length-bytes", "alternate-exchange"];
+
+/** A policy with an age is for streams only, and one with a key of other queues is not for them. */
+function fits({ definition }: Policy, type: string): boolean {
+  if (type !== "stream") return !("max-age" in definition);
+  return Object.keys(definition).every((key) => STREAM_KEYS.includes(key) || !(key in POLICY_KEYS));
+}
+
+/** @throws SyntaxError */
+function matcherOf(policy: Policy): (queue: Queue) => boolean {
+  const { pattern, "apply-to": target } = policy;
+  const expression = pattern.startsWith("(?i)") ? new RegExp(pattern.slice("(?i)".length), "i") : new RegExp(pattern);
+  return ({ name, type }) => (QUEUE_TYPES[target] ?? type) === type && expression.test(name) && fits(policy, type);
+}
+
+/**
+ * The queues for which the gateway would choose the policy among `others`: by priority, and then by name.
+ * @throws SyntaxError
+ */
 function governedBy(policy: Policy, others: readonly Policy[], queues: readonly Queue[]): readonly Queue[] {
-  const matcher = ({ pattern, "apply-to": target }: Policy): ((queue: Queue) => boolean) => {
-    const expression = new RegExp(pattern);
-    return ({ name, type }) => (QUEUE_TYPES[target] ?? type) === type && expression.test(name);
-  };
-  const stronger = others
-    .filter(({ name, priority }) => name !== policy.name && priority > policy.priority)
-    .map(matcher);
-  return queues.filter(matcher(policy)).filter((queue) => !stronger.some((matches) => matches(queue)));
+  const isStronger = ({ name, priority }: Policy): boolean =>
+    name !== policy.name && (priority === policy.priority ? name < policy.name : priority > policy.priority);
+  const stronger = others.filter(isStronger).map(matcherOf);
+  return queues.filter(matcherOf(policy)).filter((queue) => !stronger.some((matches) => matches(queue)));
 }
 
 /** The losses that come after the gateway has answered, so that its answer cannot count them. */
-function expiries({ definition: { expires, "message-ttl": ttl } }: Policy, queues: readonly Queue[]): readonly Line[] {
+function expiries({ definition }: Policy, queues: readonly Queue[]): readonly Line[] {
+  const { expires, "message-ttl": ttl, "max-age": age } = definition;
   const filled = queues.filter((queue) => heldIn([queue]) !== 0);
   const unused = filled.filter(({ consumers }) => consumers === 0);
   const expiring = filled.filter(({ type }) => type !== "stream");
@@ -48,13 +64,19 @@ function expiries({ definition: { expires, "message-ttl": ttl } }: Policy, queue
       ),
     typeof ttl === "number" &&
       naming(`Up to ${describeCount(heldIn(expiring))} will expire at the age of ${duration(ttl)} in`, expiring),
+    typeof age === "string" && naming(`Messages older than ${age} will be deleted from`, filled),
   ];
 }
 
+/** A classic queue's argument overrides the policy. A quorum queue's does not, and it lacks reject-publish-dlx. */
+function dropsHead({ type, arguments: { "x-overflow": own } }: Queue, overflow: unknown): boolean {
+  if (type === "quorum") return (overflow ?? own) !== "reject-publish";
+  return (own ?? overflow ?? "drop-head") === "drop-head";
+}
+
 function overflows({ definition }: Policy, queues: readonly Queue[]): readonly Line[] {
-  const { "max-length": length, "max-length-bytes": bytes, overflow = "drop-head" } = definition;
-  if (overflow !== "drop-head") return [];
-  const filled = queues.filter(({ messages_ready: ready }) => ready !== 0);
+  const { "max-length": length, "max-length-bytes": bytes, overflow } = definition;
+  const filled = queues.filter((queue) => queue.messages_ready !== 0 && dropsHead(queue, overflow));
   const excessOf = (queue: Queue): number =>
     typeof length === "number" && queue.type !== "stream" ? Math.max(0, (queue.messages_ready ?? 0) - length) : 0;
   const excess = filled.reduce((sum, queue) => sum + excessOf(queue), 0);
@@ -72,32 +94,48 @@ const lossesBy = (policy: Policy, queues: readonly Queue[]): readonly Line[] => 
 const describeQueues = (queues: readonly Queue[]): string =>
   `${plural(queues.length, "queue")} with ${describeCount(heldIn(queues))}`;
 
-async function queuesOf(list: PolicyList, policy: Policy): Promise<readonly Queue[]> {
-  const { vhost } = policy;
-  const [others, queues] = await Promise.all([get<readonly Policy[]>(pathOf(list, vhost)), queuesIn(vhost)]);
-  return governedBy(policy, others, queues);
+function stateOf(list: PolicyList, vhost: string): Promise<[readonly Policy[], readonly Queue[]]> {
+  return Promise.all([get<readonly Policy[]>(pathOf(list, vhost)), queuesIn(vhost)]);
+}
+
+/** The queues to which the stored policy of that name applies now. */
+function queuesUnder(list: PolicyList, name: string, queues: readonly Queue[]): readonly Queue[] {
+  return queues.filter((queue) => (list === "policies" ? queue.policy : queue.operator_policy) === name);
+}
+
+/** What the other policies would do to the queues that the policy of that name releases. */
+function successions(name: string, all: readonly Policy[], released: readonly Queue[]): readonly Line[] {
+  if (released.length === 0) return [];
+  const others = all.filter((each) => each.name !== name);
+  return others.flatMap((successor) => {
+    const taken = governedBy(successor, others, released);
+    return [naming(`The policy ${successor.name} would then apply to`, taken), ...lossesBy(successor, taken)];
+  });
 }
 
 export async function policyStake(list: PolicyList, policy: Policy): Promise<Stake> {
-  const queues = policy.pattern === "" ? [] : await queuesOf(list, policy);
-  return [`At present, it would apply to ${describeQueues(queues)}.`, ...lossesBy(policy, queues)];
+  const [all, queues] = policy.pattern === "" ? [[], []] : await stateOf(list, policy.vhost);
+  const governed = governedBy(policy, all, queues);
+  const kept = new Set(governed);
+  const released = queuesUnder(list, policy.name, queues).filter((queue) => !kept.has(queue));
+  return [
+    `At present, it would apply to ${describeQueues(governed)}.`,
+    ...lossesBy(policy, governed),
+    ...successions(policy.name, all, released),
+  ];
 }
 
 /** The sentences on expiry that follow the result of a save, with a leading space. The gateway judges the pattern. */
 export async function comingExpiries(list: PolicyList, policy: Policy): Promise<string> {
-  const lines = expiries(policy, await queuesOf(list, policy).catch(() => []));
+  const governed = stateOf(list, policy.vhost).then(([all, queues]) => governedBy(policy, all, queues));
+  const lines = expiries(policy, await governed.catch(() => []));
   return lines.map((line) => (line ? ` ${line}` : "")).join("");
 }
 
 export async function policyRemovalStake(list: PolicyList, { vhost, name }: Policy): Promise<Stake> {
-  const [all, queues] = await Promise.all([get<readonly Policy[]>(pathOf(list, vhost)), queuesIn(vhost)]);
-  const own = queues.filter((queue) => (list === "policies" ? queue.policy : queue.operator_policy) === name);
-  const others = all.filter((each) => each.name !== name);
-  const successions = others.flatMap((successor) => {
-    const taken = governedBy(successor, others, own);
-    return [naming(`The policy ${successor.name} would then apply to`, taken), ...lossesBy(successor, taken)];
-  });
-  return [`At present, it applies to ${describeQueues(own)}.`, ...successions];
+  const [all, queues] = await stateOf(list, vhost);
+  const own = queuesUnder(list, name, queues);
+  return [`At present, it applies to ${describeQueues(own)}.`, ...successions(name, all, own)];
 }
 
 type Item = Readonly<Record<string, unknown>>;
