@@ -75,6 +75,8 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
       ["exchanges/%2F/front/nats", "Delete the outlet tap", {}, "the outlet tap", "delete 0 messages"],
       ["policies/%2F", "Delete the policy strong", {}, "strong", "1 queue with 10 messages", /weak.*up to 6 messages/],
       ["policies/%2F", "Edit the policy strong", { "Max length": "3" }, "strong", "up to 7 messages of: graves"],
+      ["policies/%2F", "Edit the policy strong", { Pattern: "^none$" }, "strong", /weak.*up to 6 messages/],
+      ["policies/%2F", "Edit the policy strong", { Priority: "0" }, "strong", /weak.*up to 6 messages/],
       [
         "policies/%2F",
         "New operator policy",
@@ -219,6 +221,7 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     ["policies/%2F", "Delete the policy swap", "policies/%2F/swap", policy(1), policy(2)],
     ["shovels/%2F", "Delete the shovel swap", "parameters/shovel/%2F/swap", shovel("swap-a"), shovel("swap-b")],
     ["admin", "Delete the user swap", "users/swap", { password: "a", tags: "" }, { password: "a", tags: "monitoring" }],
+    ["admin", "Delete the user swap", "users/swap", { password: "a", tags: "" }, { password: "b", tags: "" }],
     ["admin", "Delete the access of swapper to /", "permissions/%2F/swapper", ALL, { ...ALL, read: "^a" }],
     ["admin", "Delete max-channels of swapper", "user-limits/swapper/max-channels", { value: 1 }, { value: 2 }],
     [
@@ -251,6 +254,38 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     expect(await act(page, button, {}, replace)).toContain("replaced");
     await page.reload();
     expect(await act(page, button)).toMatch(/^(Deleted|Purged) /);
+  });
+
+  it("does not edit a user that was replaced by one with the same tags", async () => {
+    await site.addUser("twin", "");
+    const replace = async (): Promise<void> => {
+      await site.http.ask("DELETE", "users/twin");
+      await put("users/twin", { password: "other", tags: "" });
+    };
+    const page = await site.open("admin");
+    expect(await act(page, "Edit the user twin", { Password: "typed" }, replace)).toContain("Nothing was saved");
+  });
+
+  it("spares the equal rule of a subscription that was replaced meanwhile", async () => {
+    const path = "servicebus/events%2FSubscriptions%2Ftwin";
+    const replace = async (): Promise<void> => {
+      await site.http.ask("DELETE", path);
+      await put(path, { kind: "subscription" });
+    };
+    await replace();
+    const page = await site.open(`${path}/routing`);
+    expect(await act(page, "Delete the rule $Default", {}, replace)).toContain("replaced");
+    expect(await site.http.get(path)).toMatchObject({ rules: [{ name: "$Default" }] });
+  });
+
+  it("does not call a virtual host empty whose quorum queue delays a message", async () => {
+    await put("vhosts/later");
+    await put("queues/later/q", { arguments: { "x-queue-type": "quorum" } });
+    const properties = { headers: { "x-opt-delivery-time": Date.now() + 3_600_000 } };
+    await site.http.ask("POST", "exchanges/later/amq.default/publish", { routing_key: "q", payload: "x", properties });
+    const page = await site.open("vhosts");
+    const counted = () => expect.poll(textOf(page)).toMatch(/at least 0 messages.*delivery time.*: q\./);
+    expect(await act(page, "Delete the virtual host later", {}, counted)).toContain("This deleted 1 message.");
   });
 
   it("reports what a policy has dead-lettered, and what it will delete", async () => {

@@ -18,11 +18,13 @@ import { Limits, TopicPermissions } from "./restrictions.tsx";
 interface User {
   readonly name: string;
   readonly tags: readonly string[];
+  /** Its salt tells a user from an earlier one of that name. */
+  readonly password_hash: string;
 }
 
 type Permission = Readonly<Record<"user" | "vhost" | (typeof RIGHTS)[number], string>>;
 
-const USERS = "users?columns=name,tags";
+const USERS = "users?columns=name,tags,password_hash";
 const NO_NAMES = "^$";
 const RIGHTS = ["configure", "write", "read"] as const;
 
@@ -133,8 +135,9 @@ function EditUser({ user }: { readonly user?: User }): JSX.Element {
             "A user whose name has a colon cannot log in over HTTP: choose another name, or no such tag.",
           );
         const password = form.text("password") === "" ? {} : { password: form.text("password") };
+        const loginOf = (each: User | undefined) => each && [each.tags, each.password_hash];
         await save<User>(pathOf("users", form.text("name")), { tags: form.list("tags"), ...password }, (present) =>
-          checkUnchanged(`user ${form.text("name")}`, user?.tags, present?.tags),
+          checkUnchanged(`user ${form.text("name")}`, loginOf(user), loginOf(present)),
         );
         return `Saved the user ${form.text("name")}.`;
       }}

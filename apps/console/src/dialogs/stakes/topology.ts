@@ -130,10 +130,12 @@ export async function vhostStake(vhost: string): Promise<Stake> {
   );
   const held = heldIn(queues);
   const delaying = exchanges.filter(({ type }) => type === "x-delayed-message");
+  const quorum = queues.filter(({ type }) => type === "quorum");
   return [
-    wouldDelete(held === null ? null : held + unread),
+    wouldDelete(held === null ? null : held + unread, /* isComplete */ delaying.length + quorum.length === 0),
     `It has ${plural(queues.length, "queue")} and ${plural(connections.length, "connection")}.`,
     naming("The delayed messages of these exchanges would be deleted too", delaying),
+    naming("The messages that wait for a retry or a delivery time in these queues would be deleted too", quorum),
     naming("These shovels use it", shovels),
   ];
 }
