@@ -234,6 +234,14 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     ["queues/%2F/swap", "Delete queue", "queues/%2F/swap", {}, {}],
     ["queues/%2F/swap", "Purge", "queues/%2F/swap", {}, {}],
     ["exchanges/%2F/swap", "Delete exchange", "exchanges/%2F/swap", { type: "direct" }, { type: "direct" }],
+    ["vhosts", "Delete the virtual host swap", "vhosts/swap", {}, {}],
+    [
+      "exchanges/%2F/front/nats",
+      "Delete the outlet swap",
+      "outlets/%2F/swap",
+      { exchange: "front" },
+      { exchange: "front" },
+    ],
     ["servicebus/swap", "Delete queue", "servicebus/swap", {}, {}],
     [
       "servicebus/events%2FSubscriptions%2Fbilling/routing",

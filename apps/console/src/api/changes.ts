@@ -51,7 +51,7 @@ export function checkSame<T extends object>(what: string, shown: Partial<T>, pre
     throw new Error(`Somebody has replaced ${what} meanwhile. Nothing was deleted or changed.`);
 }
 
-/** Refuses a queue, exchange or entity that was deleted and created again since the page has shown it. @throws Error */
+/** Refuses an object that was deleted and created again since the page has shown it. @throws Error */
 export async function checkInstance(what: string, path: string, { instance }: Instance): Promise<void> {
   checkSame(what, { instance }, await find<Instance>(path));
 }

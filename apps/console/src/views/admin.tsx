@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import { checkUnchanged, findIn, save } from "../api/changes.ts";
+import { checkInstance, checkUnchanged, findIn, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section, Table } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
@@ -219,15 +219,24 @@ function PermissionFields({ users, vhosts, granted }: EditPermissionProps): JSX.
 
 export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
   const isEditable = useCapabilities().policies;
+  const shown = useLive<readonly { name: string; instance?: number }[]>("vhosts?columns=name,instance", 0).data;
   const columns: readonly Column<string>[] = [
     { title: "Name", cell: (name) => <a href={linkTo("queues", name)}>{name}</a> },
     actionsColumn(
       (name) =>
-        name !== "/" && (
+        name !== "/" &&
+        shown !== undefined && (
           <Remove
             what={`the virtual host ${name}`}
             path={pathOf("vhosts", name)}
             stake={() => vhostStake(name)}
+            check={() =>
+              checkInstance(
+                `the virtual host ${name}`,
+                pathOf("vhosts", name),
+                shown.find((each) => each.name === name) ?? { instance: 0 },
+              )
+            }
             warning="All its queues and messages will be deleted, and its connections closed."
             tag="administrator"
           />

@@ -36,6 +36,7 @@ export interface OutletJson
   readonly expires: number | null;
   readonly deliver_subject: string | null;
   readonly state: "read" | "idle" | "missing" | "unavailable";
+  readonly created_at: number | null;
   readonly messages_ready: number | null;
   readonly messages_unacknowledged: number | null;
 }
@@ -47,6 +48,7 @@ export function outletToJson(report: OutletReport, vhost: string): OutletJson {
     ...{ vhost, name, exchange, pattern, expires, stream, consumer },
     deliver_subject: deliverSubject ?? null,
     state: typeof state === "string" ? state : state.isRead ? "read" : "idle",
+    created_at: counts?.createdAt ?? null,
     messages_ready: counts?.ready ?? null,
     messages_unacknowledged: counts?.unacked ?? null,
   };
