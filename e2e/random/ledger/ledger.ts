@@ -58,8 +58,12 @@ export class Ledger {
     for (const each of discards) this.#knownDiscards.add(JSON.stringify(each));
     const isStill = isUndisturbed(change, discards);
     const status = change.reply?.status ?? 0;
-    if (status >= 500) throw new Violation(`the request failed: ${JSON.stringify(change.reply?.body)}`);
-    if (status > 0 && status < 300) this.#checkRequest(change, discards, isStill);
+    // A full target ends a move or a repair, which must still report how far it came.
+    const [, moved] = /^stopped after (\d+) of .* is full/.exec(change.reply?.body?.reason) ?? [];
+    if (change.reply !== undefined && moved !== undefined)
+      this.#checkRequest({ ...change, reply: { ...change.reply, body: { moved: Number(moved) } } }, discards, isStill);
+    else if (status >= 500) throw new Violation(`the request failed: ${JSON.stringify(change.reply?.body)}`);
+    else if (status > 0 && status < 300) this.#checkRequest(change, discards, isStill);
     if (status > 0 && isStill) checkOtherPlaces(change, discards);
     for (const discard of discards) if (isAskedFor(discard, change)) this.#owed.delete(discard.message_id ?? "");
     if (change.method === "restart" && mayDrop(change)) this.#unnamed += hiddenIn(change.before);
