@@ -1,4 +1,5 @@
 // A start refuses NATS servers that may lose or show the broker's data, and closes its own server to strangers.
+
 import { generateKeyPairSync } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,6 +7,7 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { nkeyAuthenticator } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
+import { blocks } from "../docs/readme/documents.ts";
 import { login } from "../harness/amqplib/logins.ts";
 import { freePort } from "../harness/free-ports.ts";
 import { bootGateway, refusalToBoot } from "../harness/gateways/booted.ts";
@@ -76,6 +78,15 @@ it("without logins only asks how NATS syncs, and commands need no setting", asyn
   await bootGateway({ env: { ...SYNCED, NATS_URL: url } });
   expect(await runCommand(["topology"], { NATS_URL: url })).toMatchObject({ code: 0, err: "" });
   expect((await runCommand(["check"], { ...SYNCED, NATS_URL: url })).out).toMatch(/^ok +durability .*sync_always/m);
+});
+
+it("starts on a plain NATS server with the flags of the first steps", async () => {
+  const block = blocks.find(({ document, code }) => document.endsWith("first-steps.md") && code.includes("--nats-url"));
+  const [, flags = ""] = /^npm start -- (--.*)$/m.exec(block?.code ?? "") ?? [];
+  const args = flags.replace("nats://127.0.0.1:4222", (await server()).url).split(" ");
+  const gateway = await bootGateway({ args, env: { ...UNCHOSEN, ...UNLIMITED } });
+  await login(gateway.port, { user: "admin", password: "change-me" });
+  await gateway.stop();
 });
 
 const GATEWAY = "{ user: gateway, password: p }";
