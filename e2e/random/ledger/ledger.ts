@@ -34,6 +34,7 @@ export class Ledger {
   readonly #knownDiscards = new Set<string>();
   /** How many messages were discarded on request while no list could show their ids. */
   #unnamed = 0;
+  #mayHaveExpired = false;
 
   confirmed(id: string, streamSequence?: number): void {
     this.#owed.add(id);
@@ -78,7 +79,12 @@ export class Ledger {
     const listed = new Set([...inPlaces, ...view.stored.map((sequence) => this.#stored.get(sequence) ?? "")]);
     for (const id of listed) if (this.#unconfirmed.delete(id)) this.#owed.add(id);
     const missing = this.#owed.difference(listed);
-    const explained = hiddenIn(view) + view.delayed + this.#unnamed;
+    // An expired message behind the head is counted, but neither listed nor discarded yet.
+    this.#mayHaveExpired ||= view.topology.policies.some((definition) => "message-ttl" in definition);
+    const expired = this.#mayHaveExpired
+      ? sum(view.places.values().map(({ ready, listed }) => ready - listed.length))
+      : 0;
+    const explained = hiddenIn(view) + view.delayed + expired + this.#unnamed;
     if (missing.size > explained)
       throw new Violation(
         `messages are lost: ${[...missing].join(" ")} are not listed, and only ${explained} are counted`,

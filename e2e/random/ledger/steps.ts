@@ -65,7 +65,7 @@ const USER = ["PUT users/$V-u", { password: "p", tags: "" }] as const;
 const RIGHTS = { configure: "", write: "", read: "" };
 const TOPIC_RIGHTS = ["PUT topic-permissions/$V/$V-u", { exchange: "amq.topic", write: "", read: "" }] as const;
 const RULE = "servicebus/$V-t%2FSubscriptions%2Fs/rules/r";
-const MUTE = "mutes/$V/queue/q0/consumers-missing";
+const MUTE = "mutes/$V/exchange/amq.topic/messages-unroutable";
 
 const closing = bystander(USER, ["DELETE connections/username/$V-u"]);
 const muting = bystander([`PUT ${MUTE}`, {}], [`DELETE ${MUTE}`]);
