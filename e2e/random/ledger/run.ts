@@ -10,7 +10,7 @@ import { LOGIN, type Site } from "./site.ts";
 import type { Step } from "./steps.ts";
 import { sum } from "./sum.ts";
 import { ENTITIES, EXCHANGES, KEYS, QUEUES, SHOVELS } from "./topology.ts";
-import { type View, Viewer, Violation } from "./view.ts";
+import { isTemporary, type View, Viewer, Violation } from "./view.ts";
 
 export interface Failure {
   readonly law: string;
@@ -109,7 +109,11 @@ class World {
 
   /** The deletion of everything reports what was there, and leaves no message in the storage. */
   async checkEnd(): Promise<void> {
-    const { places, delayed, topology } = this.#view;
+    // A deleted shovel leaves the lists before its temporary queue ends.
+    const { places, delayed, topology } = await until(async () => {
+      const view = await this.#viewer.settled();
+      return !view.places.keys().some(isTemporary) && view;
+    });
     const queues = [...places].filter(([path]) => path.startsWith("queues")).map(([, place]) => place);
     const counts = [
       ...queues.map(({ ready, unacked }) => ready + unacked),

@@ -59,6 +59,9 @@ export interface Topology {
   readonly shovels: Readonly<Record<string, Shovel>>;
 }
 
+/** Whether it is the queue of a shovel from another broker's exchange. Nobody else may read it. */
+export const isTemporary = (path: string) => /\/amq\.gen-(?!shovel)/.test(path);
+
 export class Violation extends Error {}
 
 export class Viewer {
@@ -121,10 +124,8 @@ export class Viewer {
       );
     const places = new Map<string, Place>();
     for (const [path, place] of counted) {
-      // Nobody else may read the temporary queue of a shovel from another broker.
-      const isTemporary = /\/amq\.gen-(?!shovel)/.test(path);
       const hidden = { ready: 0, unacked: place.ready + place.unacked, listed: [] };
-      places.set(path, isTemporary ? hidden : { ...place, listed: place.ready > 0 ? await list(path) : [] });
+      places.set(path, isTemporary(path) ? hidden : { ...place, listed: place.ready > 0 ? await list(path) : [] });
     }
     for (const path of ENTITIES.map((name) => `servicebus/${name.replace("$V", vhost)}`)) {
       const entity = await this.#get(path);
