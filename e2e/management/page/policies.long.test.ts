@@ -72,4 +72,39 @@ describe.skipIf(withoutBrowser !== undefined)("the dialog of a policy", () => {
     expect(await site.http.get("queues/%2F/q")).toMatchObject({ policy: "z" });
     expect(stake).toContain("older than 1D will be deleted from: q.");
   });
+
+  const REFUSES = { overflow: "reject-publish" };
+  const SHORT = { "max-length": 3 };
+  const NEW = { Name: "z", Pattern: "^both$" };
+  const IMPORTED = { policies: [{ name: "p", pattern: "^both$", definition: { "message-ttl": 3_600_000 } }] };
+
+  it.for<[button: string, policy: object, operator: object | undefined, fields: Fields, lost: number]>([
+    ["Delete the policy p", REFUSES, SHORT, {}, 7],
+    ["Edit the policy p", REFUSES, SHORT, { Pattern: "^other$" }, 7],
+    ["Import", REFUSES, SHORT, {}, 7],
+    ["Delete the operator policy o", REFUSES, SHORT, {}, 0],
+    ["New operator policy", { ...SHORT, ...REFUSES }, undefined, { ...NEW, "+When full": "drop-head" }, 7],
+    ["New operator policy", REFUSES, undefined, { ...NEW, "+Max length": "3" }, 0],
+  ])("%s combines the policy %j with the operator policy %j", async ([button, policy, operator, fields, lost]) => {
+    const { channel, http } = site;
+    for (const list of ["policies", "operator-policies"])
+      for (const { name } of await http.get(list)) await http.ask("DELETE", `${list}/%2F/${name}`);
+    await channel.deleteQueue("both");
+    await site.fill("both", numbered(10));
+    await http.ask("PUT", "policies/%2F/p", { pattern: "^both$", definition: policy });
+    if (operator) await http.ask("PUT", "operator-policies/%2F/o", { pattern: "^both$", definition: operator });
+    await expect
+      .poll(() => http.get("queues"))
+      .toContainEqual(expect.objectContaining({ name: "both", messages: 10, policy: "p" }));
+    const page = await site.open(button === "Import" ? "definitions" : "policies/%2F");
+    let stake = "";
+    await act(page, button, fields, async () => {
+      const file = { name: "file.json", mimeType: "application/json", buffer: Buffer.from(JSON.stringify(IMPORTED)) };
+      if (button === "Import") await page.locator("dialog [type=file]").setInputFiles(file);
+      for (let counts = 0; counts < 2; counts++) await page.waitForRequest(/api\/queues/);
+      stake = (await page.locator(".stake").textContent()) ?? "";
+    });
+    await expect.poll(async () => (await channel.checkQueue("both")).messageCount).toBe(10 - lost);
+    expect(Number(/up to (\d+) messages of: both/.exec(stake)?.[1] ?? 0), stake).toBe(lost);
+  });
 });

@@ -17,6 +17,9 @@ export interface Policy {
 /** The API's list of one kind of policy. */
 export type PolicyList = "policies" | "operator-policies";
 
+/** One policy of each kind applies to a queue, and the two combine. */
+type Policies = Readonly<Record<PolicyList, readonly Policy[]>>;
+
 const QUEUE_TYPES: Readonly<Record<string, string>> = {
   classic_queues: "classic",
   quorum_queues: "quorum",
@@ -36,18 +39,28 @@ function fits({ definition }: Policy, type: string): boolean {
 function matcherOf(policy: Policy): (queue: Queue) => boolean {
   const { pattern, "apply-to": target } = policy;
   const expression = pattern.startsWith("(?i)") ? new RegExp(pattern.slice("(?i)".length), "i") : new RegExp(pattern);
-  return ({ name, type }) => (QUEUE_TYPES[target] ?? type) === type && expression.test(name) && fits(policy, type);
+  return ({ vhost, name, type }) =>
+    vhost === policy.vhost && (QUEUE_TYPES[target] ?? type) === type && expression.test(name) && fits(policy, type);
 }
 
-/**
- * The queues for which the gateway would choose the policy among `others`: by priority, and then by name.
- * @throws SyntaxError
- */
+/** Finds the policy that the gateway would choose for a queue: by priority, and then by name. @throws SyntaxError */
+function chooserOf(policies: readonly Policy[]): (queue: Queue) => Policy | undefined {
+  const ranked = policies.toSorted((a, b) => b.priority - a.priority || (a.name < b.name ? -1 : 1));
+  const matchers = ranked.map(matcherOf);
+  return (queue) => ranked[matchers.findIndex((matches) => matches(queue))];
+}
+
+/** The stored policies after `added` have replaced those with their names. */
+function withSaved(stored: readonly Policy[], added: readonly Policy[]): readonly Policy[] {
+  const isKept = ({ vhost, name }: Policy): boolean =>
+    !added.some((each) => each.vhost === vhost && each.name === name);
+  return [...stored.filter(isKept), ...added];
+}
+
+/** The queues for which the gateway would choose the policy among `others`. @throws SyntaxError */
 function governedBy(policy: Policy, others: readonly Policy[], queues: readonly Queue[]): readonly Queue[] {
-  const isStronger = ({ name, priority }: Policy): boolean =>
-    name !== policy.name && (priority === policy.priority ? name < policy.name : priority > policy.priority);
-  const stronger = others.filter(isStronger).map(matcherOf);
-  return queues.filter(matcherOf(policy)).filter((queue) => !stronger.some((matches) => matches(queue)));
+  const choose = chooserOf(withSaved(others, [policy]));
+  return queues.filter(matcherOf(policy)).filter((queue) => choose(queue) === policy);
 }
 
 /** The losses that come after the gateway has answered, so that its answer cannot count them. */
@@ -74,28 +87,51 @@ function dropsHead({ type, arguments: { "x-overflow": own } }: Queue, overflow: 
   return (own ?? overflow ?? "drop-head") === "drop-head";
 }
 
-function overflows({ definition }: Policy, queues: readonly Queue[]): readonly Line[] {
-  const { "max-length": length, "max-length-bytes": bytes, overflow } = definition;
-  const filled = queues.filter((queue) => queue.messages_ready !== 0 && dropsHead(queue, overflow));
-  const excessOf = (queue: Queue): number =>
-    typeof length === "number" && queue.type !== "stream" ? Math.max(0, (queue.messages_ready ?? 0) - length) : 0;
-  const excess = filled.reduce((sum, queue) => sum + excessOf(queue), 0);
-  return [
-    naming(`The length limit would drop or dead-letter up to ${messages(excess)} of`, filled.filter(excessOf)),
-    typeof bytes === "number" && naming("The limit on bytes can drop or dead-letter messages of", filled),
-  ];
+/** A negative limit is none. */
+const lowest = (limits: readonly unknown[]): number =>
+  Math.min(...limits.filter((limit): limit is number => typeof limit === "number" && limit >= 0));
+
+/** Finds the sizes above which a queue would drop its oldest messages under these policies. @throws SyntaxError */
+function limiterOf(policies: Policies): (queue: Queue) => Readonly<Record<"length" | "bytes", number>> {
+  const choosers = [chooserOf(policies.policies), chooserOf(policies["operator-policies"])];
+  return (queue) => {
+    const [own, operator] = choosers.map((choose) => choose(queue)?.definition);
+    if (!dropsHead(queue, operator?.overflow ?? own?.overflow)) return { length: Infinity, bytes: Infinity };
+    const limitOf = (key: string): number => {
+      const set = lowest([own?.[key], operator?.[key]]);
+      // A stream's policy overrides its argument.
+      return queue.type === "stream" && set !== Infinity ? set : lowest([set, queue.arguments[`x-${key}`]]);
+    };
+    return { length: queue.type === "stream" ? Infinity : limitOf("max-length"), bytes: limitOf("max-length-bytes") };
+  };
 }
 
-const lossesBy = (policy: Policy, queues: readonly Queue[]): readonly Line[] => [
-  ...overflows(policy, queues),
-  ...expiries(policy, queues),
-];
+/** The losses to the limits that are lower after a change of the policies than before it. @throws SyntaxError */
+function overflows(present: Policies, changed: Partial<Policies>, queues: readonly Queue[]): readonly Line[] {
+  const [before, after] = [limiterOf(present), limiterOf({ ...present, ...changed })];
+  const filled = queues.filter((queue) => queue.messages_ready !== 0);
+  const lowered = (limit: "length" | "bytes") => filled.filter((queue) => after(queue)[limit] < before(queue)[limit]);
+  const excessOf = (queue: Queue): number => Math.max(0, (queue.messages_ready ?? 0) - after(queue).length);
+  const long = lowered("length").filter(excessOf);
+  const excess = long.reduce((sum, queue) => sum + excessOf(queue), 0);
+  return [
+    naming(`The length limit would drop or dead-letter up to ${messages(excess)} of`, long),
+    naming("The limit on bytes can drop or dead-letter messages of", lowered("bytes")),
+  ];
+}
 
 const describeQueues = (queues: readonly Queue[]): string =>
   `${plural(queues.length, "queue")} with ${describeCount(heldIn(queues))}`;
 
-function stateOf(list: PolicyList, vhost: string): Promise<[readonly Policy[], readonly Queue[]]> {
-  return Promise.all([get<readonly Policy[]>(pathOf(list, vhost)), queuesIn(vhost)]);
+/** The policies and queues of one virtual host, or of all. */
+async function stateOf(vhost?: string): Promise<[Policies, readonly Queue[]]> {
+  const read = (list: PolicyList) => get<readonly Policy[]>(vhost === undefined ? list : pathOf(list, vhost));
+  const [policies, operator, queues] = await Promise.all([
+    read("policies"),
+    read("operator-policies"),
+    queuesIn(vhost),
+  ]);
+  return [{ policies, "operator-policies": operator }, queues];
 }
 
 /** The queues to which the stored policy of that name applies now. */
@@ -109,33 +145,40 @@ function successions(name: string, all: readonly Policy[], released: readonly Qu
   const others = all.filter((each) => each.name !== name);
   return others.flatMap((successor) => {
     const taken = governedBy(successor, others, released);
-    return [naming(`The policy ${successor.name} would then apply to`, taken), ...lossesBy(successor, taken)];
+    return [naming(`The policy ${successor.name} would then apply to`, taken), ...expiries(successor, taken)];
   });
 }
 
 export async function policyStake(list: PolicyList, policy: Policy): Promise<Stake> {
-  const [all, queues] = policy.pattern === "" ? [[], []] : await stateOf(list, policy.vhost);
+  if (policy.pattern === "") return [`At present, it would apply to ${describeQueues([])}.`];
+  const [present, queues] = await stateOf(policy.vhost);
+  const all = present[list];
   const governed = governedBy(policy, all, queues);
   const kept = new Set(governed);
   const released = queuesUnder(list, policy.name, queues).filter((queue) => !kept.has(queue));
   return [
     `At present, it would apply to ${describeQueues(governed)}.`,
-    ...lossesBy(policy, governed),
+    ...expiries(policy, governed),
     ...successions(policy.name, all, released),
+    ...overflows(present, { [list]: withSaved(all, [policy]) }, queues),
   ];
 }
 
 /** The sentences on expiry that follow the result of a save, with a leading space. The gateway judges the pattern. */
 export async function comingExpiries(list: PolicyList, policy: Policy): Promise<string> {
-  const governed = stateOf(list, policy.vhost).then(([all, queues]) => governedBy(policy, all, queues));
+  const governed = stateOf(policy.vhost).then(([present, queues]) => governedBy(policy, present[list], queues));
   const lines = expiries(policy, await governed.catch(() => []));
   return lines.map((line) => (line ? ` ${line}` : "")).join("");
 }
 
 export async function policyRemovalStake(list: PolicyList, { vhost, name }: Policy): Promise<Stake> {
-  const [all, queues] = await stateOf(list, vhost);
+  const [present, queues] = await stateOf(vhost);
   const own = queuesUnder(list, name, queues);
-  return [`At present, it applies to ${describeQueues(own)}.`, ...successions(name, all, own)];
+  return [
+    `At present, it applies to ${describeQueues(own)}.`,
+    ...successions(name, present[list], own),
+    ...overflows(present, { [list]: present[list].filter((each) => each.name !== name) }, queues),
+  ];
 }
 
 type Item = Readonly<Record<string, unknown>>;
@@ -174,13 +217,17 @@ export async function importStake(file: Blob): Promise<Stake> {
     total += present.length;
     lines.push(naming(`Existing ${noun}`, present));
   }
-  const queues = await queuesIn();
-  for (const kind of [items.policies, items["operator policies"]]) {
-    const policies = kind.map((each) => ({ priority: 0, "apply-to": "all", ...each }) as Policy);
-    for (const policy of policies) {
-      const isHere = ({ vhost }: { readonly vhost: string }): boolean => vhost === policy.vhost;
-      lines.push(...lossesBy(policy, governedBy(policy, policies.filter(isHere), queues.filter(isHere))));
-    }
-  }
+  const [present, queues] = await stateOf();
+  const imported = (list: PolicyList, given: readonly Item[]): readonly Policy[] => {
+    const added = given.map((each) => ({ priority: 0, "apply-to": "all", ...each }) as Policy);
+    const all = withSaved(present[list], added);
+    lines.push(...added.flatMap((policy) => expiries(policy, governedBy(policy, all, queues))));
+    return all;
+  };
+  const changed = {
+    policies: imported("policies", items.policies),
+    "operator-policies": imported("operator-policies", items["operator policies"]),
+  };
+  lines.push(...overflows(present, changed, queues));
   return [`At present, this would replace up to ${plural(total, "item")}.`, ...lines];
 }
