@@ -146,7 +146,10 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
       const policies = [{ vhost: "/", name: "strong", pattern: "^graves$", definition: { "max-length": 1 } }];
       const buffer = Buffer.from(JSON.stringify({ policies, users: [{ name: "app" }, { name: "other" }] }));
       await page.getByLabel("File").setInputFiles({ name: "d.json", mimeType: "application/json", buffer });
-      await expect.poll(textOf(page)).toMatch(/replace up to 2 items.*users: app\..*up to 9 messages of: graves/);
+      // The imported policy has the priority 0, so the stored one with a limit of 4 takes over.
+      await expect.poll(textOf(page)).toMatch(/replace up to 2 items.*users: app\..*up to 6 messages of: graves/);
+      await site.http.ask("POST", "definitions", { policies });
+      await expect.poll(async () => (await site.channel.checkQueue("graves")).messageCount).toBe(4);
     });
   });
 
