@@ -216,6 +216,25 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     expect(await site.http.get("queues/%2F/page-b/peek")).toMatchObject([{ payload: "m0" }, { payload: "typed" }]);
   });
 
+  it("keeps what was typed before the Back button, although another dialog is used meanwhile", async () => {
+    await site.fill("draft", []);
+    const page = await site.open("queues/%2F");
+    await page.getByRole("link", { name: "draft", exact: true }).click();
+    await click(page, "Publish");
+    await page.getByLabel("Payload").fill("typed");
+    await page.goBack();
+    await click(page, "New queue");
+    await fill(page.getByRole("dialog", { name: "Declare a queue" }), { Name: "meanwhile" });
+    await page.keyboard.press("Enter");
+    await page.getByText("Declared the queue meanwhile.").waitFor();
+    const link = page.getByRole("link", { name: "Return to your entries" });
+    expect(await link.count()).toBe(1);
+    await link.click();
+    await page.getByRole("dialog", { name: "Publish to draft" }).getByRole("button", { name: "Publish" }).click();
+    await page.getByText("Published the message.").waitFor();
+    expect(await site.http.get("queues/%2F/draft/peek")).toMatchObject([{ payload: "typed" }]);
+  });
+
   const policy = (ttl: number) => ({ pattern: "^none$", definition: { "message-ttl": ttl } });
   const shovel = (queue: string) => ({
     value: { "src-uri": "amqp://", "src-queue": queue, "dest-uri": "amqp://", "dest-queue": "swap-out" },

@@ -1,6 +1,6 @@
 /** Actions: a button opens a dialog that says what will happen, and nothing changes until it is submitted. */
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Unavailable } from "../api/api.ts";
 import { isPermitted, type Need, useCapabilities } from "../api/capabilities.ts";
 import { failureOf, refresh } from "../api/live.ts";
@@ -72,21 +72,25 @@ interface Opened {
   readonly dialog: Dialog;
   readonly address: string;
   readonly id: number;
+  /** The page has left the dialog's address, and the dialog waits unseen with what was typed. */
+  readonly isParked: boolean;
 }
 
 let lastId = 0;
 
-/** Holds the open dialog outside the views, whose rows come and go while it runs. */
+/** Holds the open dialog and the parked ones outside the views, whose rows come and go while one runs. */
 export function Dialogs(): JSX.Element {
-  const [opened, setOpened] = useState<Opened>();
-  const [isParked, setParked] = useState(false);
+  const [opened, setOpened] = useState<readonly Opened[]>([]);
   const [notice, setNotice] = useState<string>();
   const noticeView = useRef("");
   open = (dialog) => {
     setNotice(undefined);
-    setParked(false);
-    setOpened({ dialog, address: location.hash, id: ++lastId });
+    const next = { dialog, address: location.hash, id: ++lastId, isParked: false };
+    setOpened((all) => [...all.filter(({ isParked }) => isParked), next]);
   };
+  const close = (id: number): void => setOpened((all) => all.filter((each) => each.id !== id));
+  const setParked = (id: number, isParked: boolean): void =>
+    setOpened((all) => all.map((each) => (each.id === id ? { ...each, isParked } : each)));
   const report = (result: string): void => {
     setNotice(result);
     noticeView.current = currentView();
@@ -100,27 +104,28 @@ export function Dialogs(): JSX.Element {
   }, []);
   return (
     <>
-      {opened !== undefined && (
+      {opened.map((each) => (
         <OpenDialog
-          key={opened.id}
-          {...opened}
-          isParked={isParked}
-          setParked={setParked}
-          close={() => setOpened(undefined)}
+          key={each.id}
+          {...each}
+          setParked={(isParked) => setParked(each.id, isParked)}
+          close={() => close(each.id)}
           report={report}
         />
-      )}
+      ))}
       <div class="notices" aria-live="polite">
-        {opened !== undefined && isParked && (
-          <p class="notice">
-            <span>
-              “{opened.dialog.title}” was not submitted. <a href={opened.address || "#"}>Return to your entries</a>
-            </span>
-            <button type="button" onClick={() => setOpened(undefined)}>
-              Discard
-            </button>
-          </p>
-        )}
+        {opened
+          .filter(({ isParked }) => isParked)
+          .map(({ id, dialog, address }) => (
+            <p key={id} class="notice">
+              <span>
+                “{dialog.title}” was not submitted. <a href={address || "#"}>Return to your entries</a>
+              </span>
+              <button type="button" onClick={() => close(id)}>
+                Discard
+              </button>
+            </p>
+          ))}
         {notice !== undefined && (
           <p class="notice">
             <span>{notice}</span>
@@ -135,8 +140,6 @@ export function Dialogs(): JSX.Element {
 }
 
 interface OpenDialogProps extends Opened {
-  /** The page has left the dialog's address, and the dialog waits unseen with what was typed. */
-  readonly isParked: boolean;
   readonly setParked: (isParked: boolean) => void;
   readonly close: () => void;
   readonly report: (result: string) => void;
@@ -145,6 +148,7 @@ interface OpenDialogProps extends Opened {
 /** Closing it stops an action that shows progress. Any other submitted action goes on, and still reports its result. */
 function OpenDialog({ dialog, address, isParked, setParked, close, report }: OpenDialogProps): JSX.Element {
   const { title, verb, isDestructive = false, children, run, next } = dialog;
+  const titleId = useId();
   const element = useRef<HTMLDialogElement>(null);
   const ending = useRef(new AbortController());
   const result = useRef<string | undefined>(undefined);
@@ -216,9 +220,9 @@ function OpenDialog({ dialog, address, isParked, setParked, close, report }: Ope
   };
 
   return (
-    <dialog ref={element} aria-labelledby="dialog-title" onClose={onClose}>
+    <dialog ref={element} aria-labelledby={titleId} onClose={onClose}>
       <form ref={formElement} onSubmit={(event) => void submit(event)} onInput={() => setEdited(true)}>
-        <h2 id="dialog-title">{title}</h2>
+        <h2 id={titleId}>{title}</h2>
         {children}
         {progress !== undefined && (
           <p>
