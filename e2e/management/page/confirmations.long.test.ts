@@ -146,7 +146,10 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
       const policies = [{ vhost: "/", name: "strong", pattern: "^graves$", definition: { "max-length": 1 } }];
       const buffer = Buffer.from(JSON.stringify({ policies, users: [{ name: "app" }, { name: "other" }] }));
       await page.getByLabel("File").setInputFiles({ name: "d.json", mimeType: "application/json", buffer });
-      await expect.poll(textOf(page)).toMatch(/replace up to 2 items.*users: app\..*up to 9 messages of: graves/);
+      // The imported policy has the priority 0, so the stored one with a limit of 4 takes over.
+      await expect.poll(textOf(page)).toMatch(/replace up to 2 items.*users: app\..*up to 6 messages of: graves/);
+      await site.http.ask("POST", "definitions", { policies });
+      await expect.poll(async () => (await site.channel.checkQueue("graves")).messageCount).toBe(4);
     });
   });
 
@@ -211,6 +214,25 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     await page.getByRole("dialog").getByRole("button", { name: "Publish" }).click();
     await page.getByText("Published the message.").waitFor();
     expect(await site.http.get("queues/%2F/page-b/peek")).toMatchObject([{ payload: "m0" }, { payload: "typed" }]);
+  });
+
+  it("keeps what was typed before the Back button, although another dialog is used meanwhile", async () => {
+    await site.fill("draft", []);
+    const page = await site.open("queues/%2F");
+    await page.getByRole("link", { name: "draft", exact: true }).click();
+    await click(page, "Publish");
+    await page.getByLabel("Payload").fill("typed");
+    await page.goBack();
+    await click(page, "New queue");
+    await fill(page.getByRole("dialog", { name: "Declare a queue" }), { Name: "meanwhile" });
+    await page.keyboard.press("Enter");
+    await page.getByText("Declared the queue meanwhile.").waitFor();
+    const link = page.getByRole("link", { name: "Return to your entries" });
+    expect(await link.count()).toBe(1);
+    await link.click();
+    await page.getByRole("dialog", { name: "Publish to draft" }).getByRole("button", { name: "Publish" }).click();
+    await page.getByText("Published the message.").waitFor();
+    expect(await site.http.get("queues/%2F/draft/peek")).toMatchObject([{ payload: "typed" }]);
   });
 
   const policy = (ttl: number) => ({ pattern: "^none$", definition: { "message-ttl": ttl } });
