@@ -31,13 +31,15 @@ export class Ledger {
   readonly #stored = new Map<number, string>();
   /** The places of the Service Bus messages that a receiver has locked. */
   readonly #locked = new Map<string, string>();
+  readonly #received = new Set<string>();
   readonly #knownDiscards = new Set<string>();
   /** How many messages were discarded on request while no list could show their ids. */
   #unnamed = 0;
   #mayHaveExpired = false;
 
   confirmed(id: string, streamSequence?: number): void {
-    this.#owed.add(id);
+    // A shovel can deliver a message before its publisher has the confirm.
+    if (!this.#received.has(id)) this.#owed.add(id);
     if (streamSequence !== undefined) this.#stored.set(streamSequence, id);
   }
 
@@ -46,6 +48,7 @@ export class Ledger {
   }
 
   received(id: string): void {
+    this.#received.add(id);
     this.#owed.delete(id);
   }
 
@@ -73,17 +76,19 @@ export class Ledger {
     this.#checkConservation(change.after);
   }
 
+  /** An expired message behind the head is counted, but neither listed nor discarded yet. */
+  #expiredIn({ ready, listed }: Place): number {
+    return this.#mayHaveExpired ? ready - listed.length : 0;
+  }
+
   /** Every confirmed message is received, is within reach, or was discarded on request. */
   #checkConservation(view: View): void {
     const inPlaces = view.places.values().flatMap(({ listed }) => listed.map(({ id }) => id));
     const listed = new Set([...inPlaces, ...view.stored.map((sequence) => this.#stored.get(sequence) ?? "")]);
     for (const id of listed) if (this.#unconfirmed.delete(id)) this.#owed.add(id);
     const missing = this.#owed.difference(listed);
-    // An expired message behind the head is counted, but neither listed nor discarded yet.
     this.#mayHaveExpired ||= view.topology.policies.some((definition) => "message-ttl" in definition);
-    const expired = this.#mayHaveExpired
-      ? sum(view.places.values().map(({ ready, listed }) => ready - listed.length))
-      : 0;
+    const expired = sum(view.places.values().map((place) => this.#expiredIn(place)));
     const explained = hiddenIn(view) + view.delayed + expired + this.#unnamed;
     if (missing.size > explained)
       throw new Violation(
@@ -108,6 +113,8 @@ export class Ledger {
     };
     const unlocked = was.listed.filter(({ id }) => this.#locked.get(id) !== place);
 
+    // As differences.md says, the report leaves these out.
+    if (method === "DELETE") this.#unnamed += this.#expiredIn(was);
     if (method === "DELETE" && place !== "" && verb === "") {
       const parts = [...before.places].filter(([each]) => each === place || each.startsWith(`${place}%2F`));
       expect("the report", deleted, sum(parts.map(([, { ready, unacked }]) => ready + unacked)));
