@@ -235,6 +235,26 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     expect(await site.http.get("queues/%2F/draft/peek")).toMatchObject([{ payload: "typed" }]);
   });
 
+  it("keeps what was typed when the page returns before the browser reports the dialog as closed", async () => {
+    await site.fill("hasty", []);
+    const page = await site.open("queues/%2F/hasty");
+    await click(page, "Publish");
+    await page.getByLabel("Payload").fill("typed");
+    // The browser fires `close` with its next frame, which a busy page can delay beyond Back and Forward.
+    await page.evaluate(`(async () => {
+      const { hash } = location;
+      const closed = new Promise((resolve) => document.querySelector("dialog").addEventListener("close", resolve));
+      for (const address of ["#/queues/%2F", hash]) {
+        history.replaceState(null, "", address);
+        dispatchEvent(new HashChangeEvent("hashchange"));
+        for (let turn = 0; turn < 10; turn++) await null;
+      }
+      await closed;
+    })()`);
+    expect(await page.getByRole("dialog").count()).toBe(1);
+    expect(await page.getByLabel("Payload").inputValue()).toBe("typed");
+  });
+
   const policy = (ttl: number) => ({ pattern: "^none$", definition: { "message-ttl": ttl } });
   const shovel = (queue: string) => ({
     value: { "src-uri": "amqp://", "src-queue": queue, "dest-uri": "amqp://", "dest-queue": "swap-out" },

@@ -210,7 +210,8 @@ function OpenDialog({ dialog, address, isParked, setParked, close, report }: Ope
     if (next === undefined || signal.aborted) refresh();
   };
   const onClose = (): void => {
-    if (isParked) return;
+    // The event of parking can arrive after the dialog has returned.
+    if (isParked || element.current?.open) return;
     ending.current.abort();
     close();
     if (result.current !== undefined) report(result.current);
