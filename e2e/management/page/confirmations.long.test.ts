@@ -255,6 +255,19 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
     expect(await page.getByLabel("Payload").inputValue()).toBe("typed");
   });
 
+  it("asks before the Back button leaves the whole page with what was typed", async () => {
+    await site.fill("linked", []);
+    const page = await site.open("queues/%2F/linked");
+    await click(page, "Publish");
+    await page.getByLabel("Payload").fill("typed");
+    const asked: string[] = [];
+    page.on("dialog", (question) => void question.dismiss().then(() => asked.push(question.type())));
+    await page.evaluate("history.back()");
+    await expect.poll(() => (page.url() === "about:blank" ? ["left"] : [...asked])).not.toEqual([]);
+    expect(asked).toEqual(["beforeunload"]);
+    expect(await page.getByLabel("Payload").inputValue()).toBe("typed");
+  });
+
   const policy = (ttl: number) => ({ pattern: "^none$", definition: { "message-ttl": ttl } });
   const shovel = (queue: string) => ({
     value: { "src-uri": "amqp://", "src-queue": queue, "dest-uri": "amqp://", "dest-queue": "swap-out" },

@@ -174,11 +174,16 @@ function OpenDialog({ dialog, address, isParked, setParked, close, report }: Ope
       setEscaped(true);
       cancelButton.current?.focus();
     };
+    const askBeforeLeaving = (event: BeforeUnloadEvent): void => {
+      if (hasUnsaved) event.preventDefault();
+    };
     addEventListener("hashchange", follow);
     addEventListener("keydown", keepEntries);
+    addEventListener("beforeunload", askBeforeLeaving);
     return () => {
       removeEventListener("hashchange", follow);
       removeEventListener("keydown", keepEntries);
+      removeEventListener("beforeunload", askBeforeLeaving);
     };
   }, [hasUnsaved, isParked]);
 
