@@ -76,8 +76,9 @@ export async function act(
   await page.getByRole("button", { name: button, exact: true }).click();
   await fill(page.getByRole("dialog"), fields);
   await beforeSubmit?.();
-  await page.locator("dialog [type=submit]").click();
-  return (await page.locator(".notice span, dialog [role=alert]").textContent()) ?? "";
+  await page.locator("dialog[open] [type=submit]").click();
+  // The notice of a parked form has a link, and is no result.
+  return (await page.locator(".notice span:not(:has(a)), dialog[open] [role=alert]").textContent()) ?? "";
 }
 
 /** Closes the open dialog, and discards what was typed into it. */
