@@ -174,11 +174,16 @@ function OpenDialog({ dialog, address, isParked, setParked, close, report }: Ope
       setEscaped(true);
       cancelButton.current?.focus();
     };
+    const askBeforeLeaving = (event: BeforeUnloadEvent): void => {
+      if (hasUnsaved) event.preventDefault();
+    };
     addEventListener("hashchange", follow);
     addEventListener("keydown", keepEntries);
+    addEventListener("beforeunload", askBeforeLeaving);
     return () => {
       removeEventListener("hashchange", follow);
       removeEventListener("keydown", keepEntries);
+      removeEventListener("beforeunload", askBeforeLeaving);
     };
   }, [hasUnsaved, isParked]);
 
@@ -210,7 +215,8 @@ function OpenDialog({ dialog, address, isParked, setParked, close, report }: Ope
     if (next === undefined || signal.aborted) refresh();
   };
   const onClose = (): void => {
-    if (isParked) return;
+    // The event of parking can arrive after the dialog has returned.
+    if (isParked || element.current?.open) return;
     ending.current.abort();
     close();
     if (result.current !== undefined) report(result.current);
