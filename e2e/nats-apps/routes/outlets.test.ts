@@ -110,7 +110,10 @@ describe.each(PROFILES)("with the profile %s", (profile) => {
     const other = await openSite(profile, { AMQP_VHOSTS: "shop,other" });
     const definitions = await site.http.get("definitions");
     expect((await other.http.ask("POST", "definitions", definitions)).status).toBeLessThan(300);
-    expect(await other.http.get("outlets")).toEqual(await site.http.get("outlets"));
+    const outlets: object[] = await site.http.get("outlets");
+    expect(await other.http.get("outlets")).toEqual(
+      outlets.map((each) => ({ ...each, created_at: expect.any(Number) })),
+    );
     expect(await names()).toHaveLength(4);
     const wrong = { parameters: [{ component: "nats-outlet", vhost: "/", name: "x", value: { exchang: "orders" } }] };
     expect((await other.http.ask("POST", "definitions", wrong)).body.reason).toContain("outlet x in vhost /: ");
