@@ -91,6 +91,20 @@ describe("while its destination is down", () => {
     expect(await drain(channel, own)).toHaveLength(101);
   });
 
+  it("a shovel binds its queue to a new exchange of the same name before its next attempt", async () => {
+    const { name, channel } = await declare("fanout");
+    await define(
+      http(),
+      name,
+      shovel({ "src-exchange": name, "reconnect-delay": 3_600, ...(await down()) }),
+      "blocked",
+    );
+    await channel.deleteExchange(name);
+    await expect.poll(stateOf(http(), name)).toMatchObject({ state: "terminated" });
+    await channel.assertExchange(name, "fanout");
+    await expect.poll(() => http().get(`exchanges/%2F/${name}/bindings/source`)).toHaveLength(1);
+  });
+
   it.for(["down", "a missing exchange", "a missing exchange of another broker"])(
     "a shovel takes nothing from a queue for a destination that is %s",
     async (kind) => {
