@@ -102,6 +102,7 @@ it.each<[string, Partial<typeof USUAL>, after10Minutes: boolean, after70Minutes:
       queues: [
         {
           name: "parcels",
+          isPaused: undefined,
           exclusive,
           autoDelete: false,
           policy: undefined,
@@ -188,6 +189,7 @@ it("suggests a name only for the warnings that are shown, and lets other work ru
       discards,
       queues: names.map((name) => ({
         counters: undefined,
+        isPaused: undefined,
         consumers: 0,
         type: "classic" as const,
         ready: 0,

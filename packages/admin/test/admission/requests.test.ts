@@ -100,6 +100,9 @@ it.for([true, false])("a client without a stored user reaches Service Bus only i
 it.for(["jwt", "nats"] as const)("a tenant of the mode %s cannot create a shovel", async (auth) => {
   const { route, params } = findRoute("PUT", "parameters/shovel/shop/copy");
   await expect(
-    route.run(fake({ ...params, signal: new AbortController().signal, session: {}, body: {} }), fake({ auth })),
+    route.run(
+      fake({ ...params, signal: new AbortController().signal, session: {}, body: {} }),
+      fake({ auth, broker: {} }),
+    ),
   ).rejects.toThrow("there are no shovels");
 });
