@@ -41,7 +41,7 @@ export class OctetFrame implements Frame {
   #payload = 0;
   #headLength = 0;
   #size = 0;
-  #last: Buffer = Buffer.alloc(0);
+  /** The latest subject that was all ASCII, whose characters can be compared with octets. */
   #lastSubject = "";
   /** The subscription's id. */
   sid = 0;
@@ -85,17 +85,16 @@ export class OctetFrame implements Frame {
 
   get subject(): string {
     const octets = this.#octets;
-    const last = this.#last;
+    const last = this.#lastSubject;
     const start = this.#subjectStart;
     const length = this.#subjectEnd - start;
     // Consecutive messages often have the same subject: returning the same string saves decoding and hashing it.
     let i = length === last.length ? 0 : length;
-    while (i < length && octets[start + i] === last[i]) i++;
-    if (i < length || length !== last.length) {
-      this.#last = Buffer.from(octets.subarray(start, this.#subjectEnd));
-      this.#lastSubject = this.#last.toString("utf8");
-    }
-    return this.#lastSubject;
+    while (i < length && octets[start + i] === last.charCodeAt(i)) i++;
+    if (i === length && length === last.length) return last;
+    const subject = octets.toString("utf8", start, this.#subjectEnd);
+    if (subject.length === length) this.#lastSubject = subject;
+    return subject;
   }
 
   get reply(): string {
