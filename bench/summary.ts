@@ -1,12 +1,7 @@
 // Prints the table of docs/operators/performance.md: the rates of the gateway and of RabbitMQ, from alternating rounds.
-//
-//   node bench/summary.ts [--rounds N] [--only PATTERN] [--baseline CHECKOUT] [--default-profile] [--relay] [--delay
-//   MS]
-//
 // README.md explains the options.
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { startRabbitMqWith } from "../e2e/clients/rabbitmq/rabbitmq.ts";
 import { startSlowLink } from "../e2e/harness/faults/slow-link.ts";
 import type { GatewayOptions } from "../e2e/harness/gateways/gateway.ts";
 import { LARGE_PAYLOADS, startNats } from "../e2e/harness/nats/server.ts";
@@ -25,21 +20,28 @@ import { LARGE } from "./rows/large.ts";
 import { MANY_QUEUES } from "./rows/many-queues.ts";
 import { PROFILE } from "./rows/profile.ts";
 import { PUBLISH } from "./rows/publish.ts";
-import { startOurs, type Target } from "./targets.ts";
+import { MAIN_DRAINS, RECOVERY } from "./rows/recovery.ts";
+import { type Restartable, startOurs, startReference, type Target } from "./targets.ts";
 
 /** Runs one round, and resolves to its operations per second, unless its name has another unit. */
-type Scenario = (target: Target) => Promise<number>;
+type Scenario = (target: Restartable, size: number) => Promise<number>;
 
 const { values } = parseArgs({
+  allowNegative: true,
   options: {
+    "warm-up": { type: "boolean", default: true },
     rounds: { type: "string", default: "3" },
     only: { type: "string", default: "" },
     baseline: { type: "string" },
     delay: { type: "string" },
     relay: { type: "boolean", default: false },
+    recovery: { type: "boolean", default: false },
+    size: { type: "string", default: "1" },
     "default-profile": { type: "boolean", default: false },
   },
 });
+if (!(Number(values.size) > 0)) throw new Error("--size needs a positive number");
+if (values.size !== "1" && !values.recovery) throw new Error("--size needs --recovery");
 const load = Amqpload.build();
 
 function fromRow(rows: readonly Row[], words: string): Scenario {
@@ -68,6 +70,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "poll an empty queue": fromPattern(PATTERNS.getEmpty),
   "bodies of 1 MiB": fromRow(LARGE, "ack, 1 MiB"),
   "1,000 busy classic queues": fromRow(MANY_QUEUES, "busy"),
+  ...MAIN_DRAINS,
   "wait beside a flood of 1 KiB bodies, in ms": (target) => waitBesideFlood(load, target, 1024, 100_000),
   "wait beside a flood of 16 KiB bodies, in ms": (target) => waitBesideFlood(load, target, 16 * 1024, 15_000),
   "wait beside a flood of 1 MiB bodies, in ms": (target) => waitBesideFlood(load, target, 1024 * 1024, 300),
@@ -87,13 +90,14 @@ const RELAYED: Readonly<Record<string, readonly [keyof typeof FLOORS, number]>> 
 const DEFAULT_PROFILE = "gateway, default profile";
 const NEEDS_RABBITMQ_PROFILE = new Set(["five priorities"]);
 
-async function startRabbitMq(): Promise<Target> {
-  const { url, pid } = await startRabbitMqWith("", undefined, [], "");
-  return { name: "rabbitmq", port: Number(new URL(url).port), pids: () => [pid()], stop: releaseAll };
+function startRabbitMq(): Restartable {
+  const reference = startReference();
+  if (typeof reference === "string") throw new Error(reference);
+  return reference;
 }
 
 /** With `--delay`, the gateway gets an external nats-server behind a slow link. */
-async function start(options: GatewayOptions): Promise<Target> {
+async function start(options: GatewayOptions): Promise<Restartable> {
   if (values.delay === undefined) return await startOurs(options);
   const link = await startSlowLink((await startNats(LARGE_PAYLOADS)).port, Number(values.delay));
   return await startOurs({ ...options, env: { ...options.env, NATS_URL: link.url } });
@@ -119,14 +123,17 @@ async function openRelay(): Promise<(name: string) => Round | undefined> {
   };
 }
 
-/** The medians of each column. The first round only warms them up. */
+/** The medians of each column. The first round only warms them up, unless `--no-warm-up` leaves it out. */
 async function medians(columns: readonly (Round | undefined)[]): Promise<(Figures | undefined)[]> {
   const results = columns.map((run) => ({ run, rounds: [] as Figures[] }));
-  for (let round = 0; round <= Number(values.rounds); round++) {
-    for (const { run, rounds } of results) if (run !== undefined) rounds.push(await run());
+  for (let round = values["warm-up"] ? -1 : 0; round < Number(values.rounds); round++) {
+    for (const { run, rounds } of results) {
+      const figures = await run?.();
+      if (figures !== undefined && round >= 0) rounds.push(figures);
+    }
   }
   return results.map(({ run, rounds }) => {
-    const medianOf = (field: keyof Figures): number => median(rounds.slice(1).map((figures) => figures[field]));
+    const medianOf = (field: keyof Figures): number => median(rounds.map((figures) => figures[field]));
     return run && { value: medianOf("value"), cpuSeconds: medianOf("cpuSeconds") };
   });
 }
@@ -138,32 +145,33 @@ function toCell(figures: Figures | undefined): string {
   return values.baseline === undefined ? value : `${value} (${figures.cpuSeconds.toFixed(2)} s)`;
 }
 
-/** Starts the brokers, and returns them by the titles of their columns. */
-async function startTargets(): Promise<Map<string, Target>> {
-  const env = { AMQP_PROFILE: "rabbitmq", AMQP_QUORUM_QUEUES: "checkpoints", AMQP_SERVICEBUS_CONFIG: entities() };
-  const targets = new Map([["gateway", await start({ env })]]);
-  if (values.baseline === undefined) targets.set("RabbitMQ", await startRabbitMq());
+/** The brokers, by the titles of their columns. */
+const targets: Map<string, Restartable> = new Map();
+
+async function startTargets(): Promise<void> {
+  const env = { AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: entities() };
+  targets.set("gateway", await start({ env }));
+  if (values.baseline === undefined) targets.set("RabbitMQ", startRabbitMq());
   else {
     const program = [process.execPath, resolve(values.baseline, "apps/gateway/bin/amqp-gateway.js")] as const;
     for (const title of ["baseline", "baseline again"]) targets.set(title, await start({ env, program }));
   }
   if (values["default-profile"])
     targets.set(DEFAULT_PROFILE, await start({ env: { AMQP_PROFILE: "hip", AMQP_SERVICEBUS_CONFIG: entities() } }));
-  return targets;
 }
 
 try {
-  const targets = await startTargets();
+  await startTargets();
   const relayed = values.relay ? await openRelay() : undefined;
   const titles = [...targets.keys(), ...(relayed === undefined ? [] : ["bare relay"])];
   const regressions: string[] = [];
   console.log(`| scenario | ${titles.join(" | ")} |\n|---|${"--:|".repeat(titles.length)}`);
-  for (const [name, scenario] of Object.entries(SCENARIOS)) {
+  for (const [name, scenario] of Object.entries(values.recovery ? RECOVERY : SCENARIOS)) {
     if (!new RegExp(values.only, "u").test(name)) continue;
     const columns = [...targets].map(([title, target]) =>
       title === DEFAULT_PROFILE && NEEDS_RABBITMQ_PROFILE.has(name)
         ? undefined
-        : toRound(target.pids, () => scenario(target)),
+        : toRound(target.pids, () => scenario(target, Number(values.size))),
     );
     const figures = await medians([...columns, relayed?.(name)]);
     console.log(`| ${name} | ${titles.map((_, index) => toCell(figures[index])).join(" | ")} |`);
@@ -175,6 +183,7 @@ try {
   if (values.baseline !== undefined)
     console.log(`\nWorse than the baseline by more than its noise:\n${regressions.join("\n") || "- no row"}`);
 } finally {
+  await targets.get("RabbitMQ")?.stop();
   await releaseAll();
   load.remove();
 }

@@ -24,6 +24,11 @@ export interface Target {
   stop(): Promise<void>;
 }
 
+/** A broker that a row may restart. It keeps its data and its port. */
+export interface Restartable extends Target {
+  restart(): Promise<void>;
+}
+
 /** Our gateways, and the bus behind them, which rows also load directly. */
 export interface Ours extends Target {
   /** How many of {@link pids} are gateways: they come first. */
@@ -32,13 +37,23 @@ export interface Ours extends Target {
 }
 
 /** The gateway as `npm start` runs it, but for its ports, its data folder and a quieter log. */
-export async function startOurs(options: GatewayOptions = {}): Promise<Ours & { readonly gateway: Gateway }> {
-  const gateway = await startGateway({ ...options, env: { LOG_LEVEL: "info", ...options.env } });
+export async function startOurs(given: GatewayOptions = {}): Promise<Ours & Restartable & { gateway: Gateway }> {
+  const options = { ...given, env: { LOG_LEVEL: "info", ...given.env } };
+  const gateway = await startGateway(options);
+  let running = gateway;
   return {
     name: "gateway",
     port: gateway.port,
-    pids: () => familyOf(gateway.pid),
-    stop: () => gateway.stop(),
+    pids: () => familyOf(running.pid),
+    stop: async () => {
+      await running.stop();
+      await gateway.stop();
+    },
+    restart: async () => {
+      await running.kill("SIGTERM");
+      const args = [...(options.args ?? []), `--port=${gateway.port}`];
+      running = await startGateway({ ...options, args, dataDir: gateway.dataDir });
+    },
     gateways: 1,
     bus: busOf([gateway.natsUrl], () => familyOf(gateway.pid).slice(1)),
     gateway,
@@ -75,10 +90,17 @@ function busOf([url = ""]: readonly string[], pids: Target["pids"]): Target {
 }
 
 /** RabbitMQ 4, or what is missing for it. */
-export function startReference(): Target | string {
+export function startReference(): Restartable | string {
   const running = /^(\d+):(\d+)$/.exec(process.env.AMQP_BENCH_REFERENCE ?? "");
   if (running === null) return startRabbit("start", [REFERENCE_PORT]);
-  return { name: "rabbitmq", port: Number(running[1]), pids: () => [Number(running[2])], stop: async () => {} };
+  const restart = () => Promise.reject(new Error("the RabbitMQ of AMQP_BENCH_REFERENCE cannot be restarted"));
+  return {
+    name: "rabbitmq",
+    port: Number(running[1]),
+    pids: () => [Number(running[2])],
+    stop: async () => {},
+    restart,
+  };
 }
 
 /** Three nodes of it in one cluster, or what is missing for them. */
@@ -86,7 +108,7 @@ export function startReferenceCluster(): Target | string {
   return startRabbit("cluster", REFERENCE_CLUSTER);
 }
 
-function startRabbit(how: "start" | "cluster", ports: readonly [number, ...number[]]): Target | string {
+function startRabbit(how: "start" | "cluster", ports: readonly [number, ...number[]]): Restartable | string {
   if (process.getuid?.() !== 0) return "rabbitmq.sh needs root (it builds a chroot); or name a running one";
   if (!existsSync(FOLDER) && spawnSync("apt-get", ["--version"]).error !== undefined) {
     return "rabbitmq.sh needs Debian's packages; or name a running one";
@@ -95,9 +117,15 @@ function startRabbit(how: "start" | "cluster", ports: readonly [number, ...numbe
     encoding: "utf8",
     stdio: ["ignore", "pipe", "inherit"],
   });
-  const pids = (stdout.trim().split("\n").at(-1) ?? "").split(" ").map(Number);
+  let pids = (stdout.trim().split("\n").at(-1) ?? "").split(" ").map(Number);
   if (status !== 0 || !pids.every((pid) => pid > 0)) return "rabbitmq.sh could not start it (see above)";
   const [port, otherPort = port] = ports;
   const stop = async () => void spawnSync("bash", [SCRIPT, "stop", FOLDER], { stdio: "inherit" });
-  return { name: "rabbitmq", port, otherPort, pids: () => pids, stop };
+  const restart = async (): Promise<void> => {
+    await stop();
+    const next = startRabbit(how, ports);
+    if (typeof next === "string") throw new Error(next);
+    pids = [...next.pids()];
+  };
+  return { name: "rabbitmq", port, otherPort, pids: () => pids, stop, restart };
 }

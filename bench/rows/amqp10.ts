@@ -8,6 +8,7 @@ import type { Sample } from "../amqpload.ts";
 import { cpuSeconds } from "../processes.ts";
 import type { Bounds, Row } from "../row.ts";
 import type { Target } from "../targets.ts";
+import { RECOVERY_ENTITIES } from "./recovery.ts";
 
 const QUEUE = "amqp10-load";
 const FAN = "amqp10-fan";
@@ -32,10 +33,10 @@ function wayOf(target: Target, frontEnd: FrontEnd, isFan = false): Way {
   return isFan ? { to: FAN, from: `${FAN}/Subscriptions/${QUEUE}`, token } : { to: QUEUE, from: QUEUE, token };
 }
 
-/** The entities of {@link SERVICE_BUS_ROWS}: a file for the gateway. */
+/** The entities of {@link SERVICE_BUS_ROWS} and of the rows for recovery: a file for the gateway. */
 export function entities(): string {
   const subscriptions = Array.from({ length: COPIES }, (_, place) => ({ Name: `${QUEUE}-${place}` }));
-  return entityFile([{ Name: QUEUE }], [{ Name: FAN, Subscriptions: subscriptions }]);
+  return entityFile([{ Name: QUEUE }, ...RECOVERY_ENTITIES], [{ Name: FAN, Subscriptions: subscriptions }]);
 }
 
 /** What the broker's processes use for so many messages while clients run; the slowest of them is the rate. */
