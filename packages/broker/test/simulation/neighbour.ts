@@ -1,5 +1,5 @@
 // Another user of the same NATS account. It publishes on odd subjects, purges, deletes, and keeps a stale mirror.
-import { deepStrictEqual } from "node:assert";
+import { deepStrictEqual, ok } from "node:assert";
 import { toWord } from "@amqp/translator";
 import type { WholeMessage } from "../../../core/src/ports/jetstream.ts";
 import { idOf } from "./client.ts";
@@ -75,6 +75,22 @@ async function besideWildcard() {
   );
 }
 
+/** Deletes all but the last message of a backlog, which has so many messages of another queue between its own. */
+async function deleteListed(between: number) {
+  const { site, client, handle, remaining } = await prepare();
+  await client.publish("", "unread");
+  for (let own = 0; own < 40; own++) {
+    await handle("-");
+    for (let other = 0; other < between; other++) await client.publish("", "unread");
+  }
+  await client.count("work");
+  await sleep(20_000);
+  const deleted = site.nats.messages.filter(({ subject }) => subject === `${PREFIX}.key`).slice(0, -1);
+  site.nats.remove((message) => deleted.includes(message), false);
+  deepStrictEqual(await Promise.race([remaining(), sleep(5_000)]), "39");
+  ok(site.nats.cursors.size < 10, `the queue has opened ${site.nats.cursors.size} cursors`);
+}
+
 export const NEIGHBOUR_SCENARIOS: Record<string, () => Promise<void>> = {
   "wildcard-planned: a stored wildcard does not become the filter of a purge": besideWildcard,
   "wildcard-purged: only the message on a subject with a wildcard is removed": besideWildcard,
@@ -87,16 +103,9 @@ export const NEIGHBOUR_SCENARIOS: Record<string, () => Promise<void>> = {
     deepStrictEqual([await client.count("work"), await client.count("unread")], [0, 1]);
   },
 
-  "head-deleted: a queue continues after the deletion of messages that it has listed": async () => {
-    const { site, client, handle, remaining } = await prepare();
-    await client.publish("", "unread");
-    await handle("-".repeat(40));
-    await client.count("work");
-    await sleep(20_000);
-    const deleted = site.nats.messages.filter(({ subject }) => subject === `${PREFIX}.key`).slice(0, -1);
-    site.nats.remove((message) => deleted.includes(message), false);
-    deepStrictEqual(await Promise.race([remaining(), sleep(5_000)]), "39");
-  },
+  "head-deleted: a queue continues after the deletion of messages that it has listed": () => deleteListed(0),
+
+  "filtered-head-deleted: so does a queue whose cursor has filters": () => deleteListed(3),
 
   "mirror-lacks: a backlog survives beside an empty mirror": async () => {
     const { site, client } = await prepare({}, { isBehindLeaf: true });

@@ -52,8 +52,6 @@ export class Feed {
   /** Cleared when a search was not worth its cost. Set again when a lane finds no message for the feed. */
   maySeek: boolean = true;
   hasSought: boolean = false;
-  /** The last search hit its limit and the feed has joined no lane since, so the next search lists more messages. */
-  hasBacklog: boolean = false;
   /** The list takes too much memory, and grows again when the owner has taken most of it. */
   isFull: boolean = false;
   #position: number;

@@ -118,6 +118,18 @@ export class Lane<Member> {
     return (this.reader.window * KEPT_WINDOWS) / this.#windows;
   }
 
+  /**
+   * Whether the lane has read enough for a feed that has taken the messages up to that sequence. Reading a whole window
+   * for each of many interleaved queues would push their bodies out of memory before they are taken.
+   */
+  isFarAheadOf(sequence: number): boolean {
+    return this.bodies.readsBodies && this.recent.countAbove(sequence) >= 2 * this.reader.window;
+  }
+
+  get filters(): readonly string[] | undefined {
+    return this.#filters;
+  }
+
   /** A shared lane requests more headers than bodies at once, so that it overtakes the cursors of single queues. */
   get #windows(): number {
     return this.bodies.readsBodies || this.wanting.size <= 1 ? 1 : KEPT_WINDOWS;

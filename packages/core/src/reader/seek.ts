@@ -10,15 +10,21 @@ import type { Feed } from "./feed.ts";
 
 /** A search costs a request for each filter, so a queue with more filters uses a lane. */
 const MAX_SEARCHED_FILTERS = 16;
+/** The messages that a search lists. A cursor or a lane goes on from there. */
+const LIST_MESSAGES = 64;
 /**
- * The messages that a first search lists, and a further one. A longer list saves requests, and delays its first
- * delivery.
+ * For each message that it delivers through a wildcard, NATS may visit all subjects of a block. Up to so many, that
+ * costs about as much as the delivery.
  */
-const FIRST_LIST_MESSAGES = 64;
-const LIST_MESSAGES = 2_000;
+const FEW_SUBJECTS = 64;
 
 export function isCheapToSearch(stream: StreamState, filters: readonly string[]): boolean {
   return filters.length <= MAX_SEARCHED_FILTERS && !filters.some((filter) => HeaderScan.reads(stream, filter));
+}
+
+/** Estimates how many subjects NATS visits for each message of a backlog that it delivers through these filters. */
+export function visitedSubjects({ subjects }: StreamState, filters: readonly string[]): number {
+  return filters.some((filter) => /[*>]/.test(filter)) ? Math.max(0, subjects - FEW_SUBJECTS) : 0;
 }
 
 /**
@@ -26,8 +32,7 @@ export function isCheapToSearch(stream: StreamState, filters: readonly string[])
  * `stream` must be read before the call, so that later bindings begin above its end.
  */
 export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed): Promise<boolean> {
-  const { owner, position: start, hasBacklog } = feed;
-  feed.hasBacklog = false;
+  const { owner, position: start } = feed;
   const filters = owner.topology.filters(owner.name);
   if (!isCheapToSearch(stream, filters) || stream.mayHaveDeposedLeader === true) return false;
   const skipEmpty = async (): Promise<number> => {
@@ -38,15 +43,14 @@ export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed
   };
   const above = await skipEmpty();
   if (above >= stream.lastSequence) return above > start;
-  const count = hasBacklog ? LIST_MESSAGES : FIRST_LIST_MESSAGES;
-  const listed = (await jetstream.list(filters, above, count)).filter(
+  const listed = (await jetstream.list(filters, above, LIST_MESSAGES)).filter(
     ({ sequence }) => sequence <= stream.lastSequence,
   );
   for (const message of listed) feed.offer(message);
   feed.moveTo(listed.at(-1)?.sequence ?? 0);
-  feed.hasBacklog = listed.length === count;
+  if (listed.length === LIST_MESSAGES) return false;
   // The server that lists may lag.
-  if (listed.length < count) await skipEmpty();
+  await skipEmpty();
   return feed.position - above > listed.length * DENSE_SPACING;
 }
 

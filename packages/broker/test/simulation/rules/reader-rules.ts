@@ -61,6 +61,42 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual(received.slice(12), ids);
   },
 
+  "cursor-outdated: a backlog's cursor lists no message beyond one of a new binding": async () => {
+    setLimit("reader/seek.ts LIST_MESSAGES", 4);
+    setLimit("reader/stream-reader.ts NEAR_SEQUENCES", 0);
+    setLimit("reader/stream-reader.ts SEEK_COST_MESSAGES", 0);
+    setLimit("reader/bodies.ts BATCH_MESSAGES", 2);
+    setLimit("reader/backlog-cursors.ts MAX_BYTES", 1_500);
+    const { site, client, connect, restartAll } = await prepare();
+    const ids: string[] = [];
+    const publish = async (rounds: number) => {
+      const publisher = connect();
+      for (let round = 0; round < rounds; round++) {
+        for (let other = 0; other < 10; other++) await publisher.publish("", "unread");
+        ids.push((await publisher.publish("", "work")).id);
+      }
+    };
+    await client.count("unread");
+    await publish(100);
+    await restartAll();
+    const [consumer, received] = [connect(), [] as Received[]];
+    await consumer.consume("work", 10, (message) => received.push(message));
+    await until(() => received.length === 10, 5_000);
+    ok(
+      [...site.nats.cursors].some(({ spec }) => spec.filters.includes("amqp._.work")),
+      "the backlog has no cursor",
+    );
+    await consumer.bind("work", "new");
+    ids.push((await consumer.publish(EXCHANGE, "new")).id);
+    await publish(1);
+    for (let settled = 0; await until(() => received.length > settled, 5_000); settled++)
+      consumer.settle(received[settled] as Received, "ack");
+    deepStrictEqual(
+      received.map(({ seen }) => seen.id),
+      ids,
+    );
+  },
+
   "a lane with too many filters reads whole exchanges, and so no checkpoints": async () => {
     setLimit("reader/stream-reader.ts MAX_LANE_FILTERS", 2);
     const { site, client, received } = await filterLane(["one", "other"]);

@@ -1,0 +1,73 @@
+// Backlogs are read about once, however their queues are interleaved. These tests count the bytes that NATS sends.
+import type { ConfirmChannel } from "amqplib";
+import { expect, it } from "vitest";
+import { NatsTap } from "../../harness/nats/tap.ts";
+import { until } from "../../harness/patience.ts";
+import { channelOn, gateway, server } from "../../harness/sites/site.ts";
+
+const MESSAGES = 12_000;
+const BODY_BYTES = 1_000;
+
+interface Shape {
+  readonly queues: number;
+  readonly hasIds?: boolean;
+  readonly gateways?: number;
+}
+
+/** Fills the queues in turn. Each message's body begins with its number in its queue. */
+async function fill({ queues, hasIds = false, gateways = 1 }: Shape) {
+  const tap = await NatsTap.start((await server("")).port);
+  const env = { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: undefined };
+  const channels: ConfirmChannel[] = [];
+  while (channels.length < gateways) channels.push(await channelOn(await gateway(env)));
+  const channelOf = (index: number) => channels[index % gateways] as ConfirmChannel;
+  const indexes = Array.from({ length: queues }, (_, index) => index);
+  for (const index of indexes) {
+    await channelOf(index).prefetch(20);
+    await channelOf(index).bindQueue(
+      (await channelOf(index).assertQueue(`q${index}`)).queue,
+      "amq.topic",
+      `*.${index}`,
+    );
+  }
+  const numbers = Array.from({ length: MESSAGES / queues }, (_, number) => number);
+  for (const number of numbers)
+    for (const index of indexes) {
+      const body = Buffer.from(`${number}`.padEnd(BODY_BYTES));
+      if (hasIds) channelOf(0).publish("amq.topic", `${number}.${index}`, body);
+      else channelOf(0).sendToQueue(`q${index}`, body);
+    }
+  await channelOf(0).waitForConfirms();
+  return {
+    indexes,
+    count: () => Promise.all(indexes.map((index) => channelOf(index).checkQueue(`q${index}`))),
+    /** Consumes these queues to their ends. Resolves to the bytes that were read for each byte of their bodies. */
+    async drain(some: readonly number[]) {
+      tap.receivedBytes = 0;
+      const received = some.map((): number[] => []);
+      const start = (index: number, place: number) =>
+        channelOf(index).consume(`q${index}`, (message) => {
+          if (message === null) return;
+          received[place]?.push(Number(`${message.content}`));
+          channelOf(index).ack(message);
+        });
+      await Promise.all(some.map(start));
+      await until(() => received.every(({ length }) => length >= numbers.length));
+      expect(received).toEqual(some.map(() => numbers));
+      return tap.receivedBytes / (some.length * numbers.length * BODY_BYTES);
+    },
+  };
+}
+
+it.for([1, 2])("backlogs that drain one after another are read once, with %i gateways", async (gateways) => {
+  const { indexes, drain } = await fill({ queues: 4, gateways });
+  let sum = 0;
+  for (const index of indexes) sum += await drain([index]);
+  expect(sum / indexes.length).toBeLessThan(1.6);
+});
+
+it("counted backlogs with an id in each key share the reads of their bodies", async () => {
+  const { indexes, count, drain } = await fill({ queues: 8, hasIds: true });
+  await count();
+  expect(await drain(indexes)).toBeLessThan(2);
+});
