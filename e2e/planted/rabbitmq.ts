@@ -6,7 +6,7 @@ const GUARD = "packages/protocols/src/auth/users/guarded-virtual-host.ts";
 
 export const RABBITMQ_FAULTS: Faults = {
   "delivery-time-is-ignored": {
-    patches: [["packages/core/src/routing/routing.ts", "routes[0].deliveryTime !== undefined ||", ""]],
+    patches: [["packages/core/src/routing/planner.ts", "routes[0].deliveryTime !== undefined ||", ""]],
     file: "e2e/delays/delivery-time.profile.test.ts",
     title: "reads a long as RabbitMQ does",
     failure: "expected { ready: 1, waiting: +0 }",

@@ -8,7 +8,7 @@ import type { Queue } from "@amqp/topology";
 import { KeyedMutex } from "@amqp/util";
 import { dropHeadLimit } from "../policies/effective.ts";
 import { isWithin, type Load } from "./admission.ts";
-import type { RoutingOptions } from "./routing.ts";
+import type { RoutingOptions } from "./options.ts";
 
 /** Whether a new message can push another one out of the queue. */
 export function dropsHead(queue: Queue | undefined): queue is Queue {
