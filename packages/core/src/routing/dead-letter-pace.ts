@@ -19,7 +19,8 @@ const ROUND: Load = { messages: 1_000, bytes: 8 * 1024 * 1024 };
 /** A queue whose owner has failed, or stores no dead letter, still takes one round of messages in this time. */
 const ROUND_TIMEOUT_MS = 5_000;
 
-interface Account {
+/** The messages that this gateway has routed to one queue, and whose dead letters may be outstanding. */
+interface MessageCounts {
   queue: Queue;
   /** The publishes that no round has reported yet. */
   unreported: { messages: number; bytes: number };
@@ -31,42 +32,42 @@ interface Account {
 export class DeadLetterPace {
   readonly #report: (queue: Queue, messages: number) => Promise<number>;
   /** The queues that have a dead-letter exchange. */
-  readonly #accounts: Map<string, Account> = new Map();
-  /** Those of them that have a time to live or a `drop-head` limit. */
-  readonly #shedding: Map<string, Account> = new Map();
+  readonly #deadLettering: Map<string, MessageCounts> = new Map();
+  /** Those of them whose messages can expire or overflow, because of a time to live or a `drop-head` limit. */
+  readonly #limited: Map<string, MessageCounts> = new Map();
 
   constructor(report: (queue: Queue, messages: number) => Promise<number>) {
     this.#report = report;
   }
 
   queueChanged(name: string, queue: Queue | undefined): void {
-    const present = this.#accounts.get(name);
-    this.#accounts.delete(name);
-    this.#shedding.delete(name);
+    const present = this.#deadLettering.get(name);
+    this.#deadLettering.delete(name);
+    this.#limited.delete(name);
     if (queue?.state !== "ready" || queue.policy?.deadLetter === undefined || queue.level !== undefined) return;
-    const account = present ?? { queue, unreported: noLoad(), round: undefined, rejected: noLoad() };
-    account.queue = queue;
-    this.#accounts.set(name, account);
-    if ((queue.policy.ttl ?? dropHeadLimit(queue.policy)) !== undefined) this.#shedding.set(name, account);
+    const counts = present ?? { queue, unreported: noLoad(), round: undefined, rejected: noLoad() };
+    counts.queue = queue;
+    this.#deadLettering.set(name, counts);
+    if ((queue.policy.ttl ?? dropHeadLimit(queue.policy)) !== undefined) this.#limited.set(name, counts);
   }
 
   /** Whether any queue could turn a message into a dead letter by itself. `expires`: it has its own time to live. */
   concerns({ expires }: { readonly expires: boolean }): boolean {
-    return (expires ? this.#accounts : this.#shedding).size > 0;
+    return (expires ? this.#deadLettering : this.#limited).size > 0;
   }
 
   /** Counts a message for its queues. Returns what its publisher has to wait for. */
   published(queues: readonly string[], bytes: number, { expires }: { readonly expires: boolean }): Wait | undefined {
-    const accounts = expires ? this.#accounts : this.#shedding;
+    const paced = expires ? this.#deadLettering : this.#limited;
     let wait: Wait | undefined;
     for (const name of queues) {
-      const account = accounts.get(name);
-      if (account === undefined) continue;
-      account.unreported.messages++;
-      account.unreported.bytes += bytes;
-      if (isWithin(account.unreported, ROUND)) continue;
-      if (account.round === undefined) this.#beginRound(account);
-      else wait = account.round;
+      const counts = paced.get(name);
+      if (counts === undefined) continue;
+      counts.unreported.messages++;
+      counts.unreported.bytes += bytes;
+      if (isWithin(counts.unreported, ROUND)) continue;
+      if (counts.round === undefined) this.#beginRound(counts);
+      else wait = counts.round;
     }
     return wait;
   }
@@ -76,7 +77,7 @@ export class DeadLetterPace {
    * memory holds it. Returns whether its publisher has to wait for that dead letter.
    */
   rejected(queue: string, bytes: number, letter: Wait): boolean {
-    const { rejected = noLoad() } = this.#accounts.get(queue) ?? {};
+    const { rejected = noLoad() } = this.#deadLettering.get(queue) ?? {};
     const add = (sign: 1 | -1): void => {
       rejected.messages += sign;
       rejected.bytes += sign * bytes;
@@ -86,18 +87,18 @@ export class DeadLetterPace {
     return !isWithin(rejected, ROUND);
   }
 
-  #beginRound(account: Account): void {
-    const { messages } = account.unreported;
-    account.unreported = noLoad();
-    account.round = this.#pay(account.queue, messages).then(() => {
-      account.round = undefined;
+  #beginRound(counts: MessageCounts): void {
+    const { messages } = counts.unreported;
+    counts.unreported = noLoad();
+    counts.round = this.#awaitRound(counts.queue, messages).then(() => {
+      counts.round = undefined;
     });
   }
 
   /** Each answer is a smaller number, so the wait ends. */
-  async #pay(queue: Queue, messages: number): Promise<void> {
-    for (let unpaid = messages; unpaid > 0;)
-      unpaid = (await within(ROUND_TIMEOUT_MS, this.#report(queue, unpaid)).catch(() => 0)) ?? 0;
+  async #awaitRound(queue: Queue, messages: number): Promise<void> {
+    for (let waiting = messages; waiting > 0;)
+      waiting = (await within(ROUND_TIMEOUT_MS, this.#report(queue, waiting)).catch(() => 0)) ?? 0;
   }
 }
 

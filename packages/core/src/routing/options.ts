@@ -30,7 +30,7 @@ export interface RoutingOptions {
   /** Dead-letters a message that a full queue has rejected. */
   overflowed(queue: Queue, route: Route, message: Message): Promise<unknown>;
   /** Resolves to how many of these publishes still have to wait for dead letters. See `dead-letter-pace.ts`. */
-  payForPublishes(queue: Queue, messages: number): Promise<number>;
+  pacePublishes(queue: Queue, messages: number): Promise<number>;
   /** These queues get a message with a time to live of its own. */
   expiring(queues: readonly string[]): void;
   /** `Routing.hasCapacity` became true. */

@@ -22,7 +22,7 @@ export class SharedRouting {
 
   constructor(options: RoutingOptions) {
     this.#options = options;
-    this.pace = new DeadLetterPace((...round) => options.payForPublishes(...round));
+    this.pace = new DeadLetterPace((...round) => options.pacePublishes(...round));
   }
 
   queueChanged(name: string, queue: Queue | undefined): void {
