@@ -8,6 +8,7 @@ import { Cleanup } from "../../src/leader/cleanup.ts";
 import { Conversion } from "../../src/leader/conversion.ts";
 import { DeadGateways } from "../../src/leader/dead-gateways.ts";
 import { Expiry } from "../../src/leader/expiry.ts";
+import { QueueDeclarations } from "../../src/leader/queue-declarations.ts";
 import { QueueLifecycle } from "../../src/leader/queue-lifecycle.ts";
 import { Queues } from "../../src/leader/queues.ts";
 import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/repair/consumer-restorer.ts";
@@ -108,7 +109,14 @@ describe("a closed connection's exclusive queues", () => {
     const context = { ...leader({ exclusive }), isConnected: () => isOpen, profile: {} };
     extend(context, "gateways", { presentId: () => "self", isAlive: () => true });
     const spec = fake<QueueSpec>({ name: "q", type: "classic", exclusive: true, durable: false, autoDelete: false });
-    await queuesOf(context).declare({ connection: "next", replica: "self" }, spec);
+    const declarations = new QueueDeclarations(
+      fake(context),
+      new QueueLifecycle(fake(context)),
+      queuesOf(context),
+      fake({}),
+      fake({}),
+    );
+    await declarations.declare({ connection: "next", replica: "self" }, spec);
     expect(context.topology.removeQueue.mock.calls.length > 0).toBe(!isOpen);
   });
 });
