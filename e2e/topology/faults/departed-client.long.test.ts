@@ -7,7 +7,8 @@ import type { Gateway } from "../../harness/gateways/gateway.ts";
 import { managementUrl } from "../../harness/gateways/http.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { Clients, OPERATIONS } from "./operations.ts";
+import { Clients } from "./clients.ts";
+import { OPERATIONS } from "./operations.ts";
 import { Site } from "./site.ts";
 
 /** A command line program is its own client, and its work ends with its process. */

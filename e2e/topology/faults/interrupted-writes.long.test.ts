@@ -9,7 +9,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { SEED } from "../../harness/long-run.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE } from "../../harness/patience.ts";
-import { Clients, OPERATIONS, type Operation, SureFailure, Violation } from "./operations.ts";
+import { Clients, SureFailure, Violation } from "./clients.ts";
+import { OPERATIONS, type Operation } from "./operations.ts";
 import { FAULTS, type Fault, type Request, Site } from "./site.ts";
 
 const { AMQP_OPERATIONS: pattern, AMQP_OPERATIONS_SERVERS: servers = "1" } = process.env;
