@@ -109,13 +109,7 @@ describe("a closed connection's exclusive queues", () => {
     const context = { ...leader({ exclusive }), isConnected: () => isOpen, profile: {} };
     extend(context, "gateways", { presentId: () => "self", isAlive: () => true });
     const spec = fake<QueueSpec>({ name: "q", type: "classic", exclusive: true, durable: false, autoDelete: false });
-    const declarations = new QueueDeclarations(
-      fake(context),
-      new QueueLifecycle(fake(context)),
-      queuesOf(context),
-      fake({}),
-      fake({}),
-    );
+    const declarations = new QueueDeclarations(fake(context), fake({}), queuesOf(context), fake({}), fake({}));
     await declarations.declare({ connection: "next", replica: "self" }, spec);
     expect(context.topology.removeQueue.mock.calls.length > 0).toBe(!isOpen);
   });
