@@ -59,8 +59,7 @@ export class NamespaceStreams {
   async open(namespace: string): Promise<EntityStream> {
     if (namespace === "") return this.#shared;
     this.#closed.signal.throwIfAborted();
-    const opening = this.#opening.get(namespace) ?? this.#open(namespace);
-    this.#opening.set(namespace, opening);
+    const opening = this.#opening.getOrInsertComputed(namespace, () => this.#open(namespace));
     try {
       return await opening;
     } catch (error) {

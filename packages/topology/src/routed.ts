@@ -92,8 +92,7 @@ export class RoutedIndex implements RoutedBindings {
     }
     if (binding === undefined) return;
     this.#byKey.set(key, binding);
-    for (const name of groupsOf(binding))
-      this.#groups.set(name, (this.#groups.get(name) ?? new Set<RoutedBinding>()).add(binding));
+    for (const name of groupsOf(binding)) this.#groups.getOrInsertComputed(name, () => new Set()).add(binding);
   }
 }
 

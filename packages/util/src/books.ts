@@ -68,8 +68,7 @@ export class Count {
   constructor(name: CountName, failed: (error: Error) => void = tellWatchers) {
     this.#name = name;
     this.#failed = failed;
-    this.#total = totals.get(name) ?? { value: 0 };
-    totals.set(name, this.#total);
+    this.#total = totals.getOrInsert(name, { value: 0 });
   }
 
   get value(): number {

@@ -53,11 +53,7 @@ async function runRound(job: Job, copies: Map<string, StreamCopy>): Promise<bool
     copy.consumers = await patiently(job, () => readConsumers(job, copy.listed.config));
     copy.checkpointsUpTo = copy.position;
   }
-  for (const [name, info] of listed) {
-    const copy = copies.get(name) ?? new StreamCopy(job, info);
-    copy.listed = info;
-    copies.set(name, copy);
-  }
+  for (const [name, info] of listed) copies.getOrInsertComputed(name, () => new StreamCopy(job, info)).listed = info;
   const bucket = copies.get(`KV_${job.bucket}`) ?? deleted(`KV_${job.bucket}`);
   const streams = [...copies.values()].filter((copy) => copy !== bucket);
   // Service Bus and delayed messages are deleted as soon as they are settled or moved, so these streams always have

@@ -217,9 +217,7 @@ function contradictions(part: string, items: readonly { readonly vhost: string; 
   const first = new Map<string, object>();
   return items.flatMap((item, at) => {
     const key = JSON.stringify([item.vhost, item.name]);
-    const other = first.get(key);
-    if (other === undefined) first.set(key, item);
-    if (other === undefined || isDeepStrictEqual(other, item)) return [];
+    if (isDeepStrictEqual(first.getOrInsert(key, item), item)) return [];
     return [`${part}[${at}]: ${item.name} is defined twice, with different properties: remove one`];
   });
 }

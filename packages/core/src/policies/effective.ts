@@ -120,11 +120,9 @@ function best(policies: readonly Policy[], name: string, targets: readonly strin
   const ranked = policies
     .filter((policy) => targets.includes(policy["apply-to"]))
     .sort((a, b) => b.priority - a.priority || (a.name < b.name ? -1 : 1));
-  const patterns = ranked.map((policy) => {
-    const pattern = compiled.get(policy) ?? compilePattern(policy.pattern) ?? MATCHES_NOTHING;
-    compiled.set(policy, pattern);
-    return pattern;
-  });
+  const patterns = ranked.map((policy) =>
+    compiled.getOrInsertComputed(policy, () => compilePattern(policy.pattern) ?? MATCHES_NOTHING),
+  );
   return ranked[firstMatch(patterns, name)];
 }
 

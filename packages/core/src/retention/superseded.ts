@@ -26,8 +26,7 @@ export async function removeSuperseded(
   while (filters.length > 0 && above < lastSequence) {
     const messages = await stream.list(filters, above, BATCH_MESSAGES);
     for (const { subject, sequence } of messages.filter((message) => message.sequence <= lastSequence))
-      if (found.has(subject)) found.get(subject)?.push(sequence);
-      else found.set(subject, [sequence]);
+      found.getOrInsert(subject, []).push(sequence);
     above = messages.length < BATCH_MESSAGES ? lastSequence : (messages.at(-1)?.sequence ?? lastSequence);
   }
   await forEachConcurrently(found, READ_CONCURRENCY, async ([subject, sequences]) => {

@@ -99,9 +99,7 @@ class SharedWatch implements Watch {
   }
 
   #tenant(prefix: string): Tenant {
-    const tenant = this.#tenants.get(prefix) ?? { entries: new Map(), listeners: new Set() };
-    this.#tenants.set(prefix, tenant);
-    return tenant;
+    return this.#tenants.getOrInsertComputed(prefix, () => ({ entries: new Map(), listeners: new Set() }));
   }
 
   #forgetIfUnused(prefix: string, { entries, listeners }: Tenant): void {

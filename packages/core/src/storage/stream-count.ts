@@ -60,11 +60,8 @@ async function countSegments(
   const at = (place: number): Segment => segments[place] as Segment;
   const matching = new Map<number, Promise<number>>();
   /** Counts the messages on the consumer's filters above the start of that segment. */
-  const above = (place: number): Promise<number> => {
-    const known = matching.get(place) ?? jetstream.count(consumerFilters, at(place).above);
-    matching.set(place, known);
-    return known;
-  };
+  const above = (place: number): Promise<number> =>
+    matching.getOrInsertComputed(place, () => jetstream.count(consumerFilters, at(place).above));
   /** A thousand bindings make a thousand segments: ranges without messages are skipped as a whole. */
   const inside = async (from: number, to: number): Promise<number> => {
     const before = await above(from);

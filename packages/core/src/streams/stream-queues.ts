@@ -71,8 +71,7 @@ export class StreamQueues {
       },
     );
     if (above === undefined || !this.#exists(queue)) return undefined;
-    const traffic = this.#traffic.get(queue.name) ?? new QueueTraffic();
-    this.#traffic.set(queue.name, traffic);
+    const traffic = this.#traffic.getOrInsertComputed(queue.name, () => new QueueTraffic());
     const consumer = new StreamConsumer(
       queue,
       traffic,

@@ -69,7 +69,7 @@ export function parseJsonFile(text: string): JsonFile {
         const literal = json.slice(offset, offset + length);
         const parent = open.at(-1) ?? top;
         if (/^-?\d+$/.test(literal) && !Number.isSafeInteger(value))
-          digits.set(parent, (digits.get(parent) ?? new Map<string, string>()).set(key, literal));
+          digits.getOrInsertComputed(parent, () => new Map()).set(key, literal);
         else digits.get(parent)?.delete(key);
       },
       onError: (code, _offset, _length, line, column) => {
@@ -88,8 +88,7 @@ export function parseJsonFile(text: string): JsonFile {
     const position = positions.get(container);
     if (position === undefined) return "";
     if (name === undefined) return `line ${position.line + 1}: `;
-    const lines = keyLines.get(container) ?? readKeyLines(json.slice(position.offset));
-    keyLines.set(container, lines);
+    const lines = keyLines.getOrInsertComputed(container, () => readKeyLines(json.slice(position.offset)));
     return `line ${position.line + (lines.get(name) ?? 0) + 1}: `;
   };
   const duplicates = repeated

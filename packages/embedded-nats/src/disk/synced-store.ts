@@ -155,8 +155,7 @@ export class SyncedStore {
       this.#warnOnce("a block cannot be hard-linked: a power cut can lose messages that nats-server is moving", error);
     const errors: unknown[] = [];
     for (const name of names) {
-      const stream = this.#streams.get(name) ?? new StreamSync(this.#folderOf(name), linkFailed);
-      this.#streams.set(name, stream);
+      const stream = this.#streams.getOrInsertComputed(name, () => new StreamSync(this.#folderOf(name), linkFailed));
       await visit(stream).catch((error: unknown) => errors.push(error));
     }
     if (errors.length > 0) throw errors[0];

@@ -23,10 +23,10 @@ export function warnOfRollup(
   log: Log,
   { subject, sequence }: { readonly subject: string; readonly sequence: number },
 ): void {
-  const latest = warned.get(log) ?? new Map<string, number>();
+  const latest = warned.getOrInsertComputed(log, () => new Map());
   if (latest.get(subject) === sequence) return;
   if (latest.size === MAX_SUBJECTS) latest.clear();
-  warned.set(log, latest.set(subject, sequence));
+  latest.set(subject, sequence);
   log.warn(
     { subject, sequence },
     "another NATS client has published with Nats-Rollup, which deletes earlier messages: remove that header from its publishes",

@@ -35,9 +35,7 @@ export class SubjectBudget {
   #isSpent: boolean = false;
 
   static of(storeDir: string): SubjectBudget {
-    const budget = budgets.get(storeDir) ?? new SubjectBudget();
-    budgets.set(storeDir, budget);
-    return budget;
+    return budgets.getOrInsertComputed(storeDir, () => new SubjectBudget());
   }
 
   get limit(): number {

@@ -324,9 +324,7 @@ export class Entities {
   }
 
   #of(topic: string): Subscriptions {
-    const present = this.#subscriptions.get(topic) ?? new Subscriptions();
-    this.#subscriptions.set(topic, present);
-    return present;
+    return this.#subscriptions.getOrInsertComputed(topic, () => new Subscriptions());
   }
 
   #settingsOf(record: EntityRecord): QueueSettings {

@@ -95,7 +95,7 @@ function toNamespace(namespace: unknown, source: Source): Pick<EntityFile, "enti
       throw new EntityFileError(`two entities have the name ${entity.path} (names are case-insensitive)`);
     byPath.set(path, entity);
     const [topic] = splitSubscription(path) ?? [];
-    if (topic !== undefined) byTopic.set(topic, [...(byTopic.get(topic) ?? []), entity]);
+    if (topic !== undefined) byTopic.getOrInsert(topic, []).push(entity);
   }
   const described: Described = {
     get: (path) => byPath.get(path),

@@ -10,7 +10,7 @@ export class Keepers {
   readonly #links: Map<string, Map<object, object>> = new Map();
 
   add(path: string, link: object, connection: object): void {
-    this.#links.set(path, (this.#links.get(path) ?? new Map()).set(link, connection));
+    this.#links.getOrInsertComputed(path, () => new Map()).set(link, connection);
   }
 
   delete(path: string, link: object): void {

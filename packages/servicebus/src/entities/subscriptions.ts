@@ -65,12 +65,9 @@ export class Subscriptions {
       for (const rule of subscription.compiledRules) {
         const { conditions } = rule;
         const names = JSON.stringify(conditions.map(({ name, scope }) => [scope, name]));
-        const group = groups.get(names) ?? { properties: conditions, entries: new Map<string, Entry[]>() };
+        const group = groups.getOrInsertComputed(names, () => ({ properties: conditions, entries: new Map() }));
         const key = keyOf(conditions.map(({ value }) => value));
-        const entries = group.entries.get(key) ?? [];
-        entries.push({ subscription, rule, position: position++ });
-        group.entries.set(key, entries);
-        groups.set(names, group);
+        group.entries.getOrInsert(key, []).push({ subscription, rule, position: position++ });
       }
     }
     return [...groups.values()];

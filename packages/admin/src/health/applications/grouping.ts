@@ -7,12 +7,6 @@ export async function groupInSlices<Item, Key>(
   keyOf: (item: Item) => Key,
 ): Promise<ReadonlyMap<Key, readonly Item[]>> {
   const groups = new Map<Key, Item[]>();
-  const add = (item: Item): void => {
-    const key = keyOf(item);
-    const group = groups.get(key) ?? [];
-    group.push(item);
-    groups.set(key, group);
-  };
-  await new Slices().forEach(items, add, OBJECT_COST);
+  await new Slices().forEach(items, (item) => void groups.getOrInsert(keyOf(item), []).push(item), OBJECT_COST);
   return groups;
 }

@@ -119,9 +119,8 @@ export class Roles {
       if (isOwn) this.#retrying.add(queue.name);
       return;
     }
-    const sources = this.sourcesOf.get(name) ?? [];
+    const sources = this.sourcesOf.getOrInsert(name, []);
     if (isOwn) sources.push(queue);
-    this.sourcesOf.set(name, sources);
   }
 
   #isConsumed(queue: QueueReport | undefined): boolean {
@@ -143,9 +142,7 @@ export class Roles {
     const { exchange, key } = policy.deadLetter;
     if (exchange === "") return [[key ?? name]];
     const id = JSON.stringify([exchange, key]);
-    const targets = this.#targetLists.get(id) ?? this.#routes.queuesOf(toName(exchange), key);
-    this.#targetLists.set(id, targets);
-    return targets;
+    return this.#targetLists.getOrInsertComputed(id, () => this.#routes.queuesOf(toName(exchange), key));
   }
 }
 

@@ -189,11 +189,9 @@ export class Limits {
   }
 
   #allTails(): BacklogReader[] {
-    return this.#parts.storages().map((storage) => {
-      const tail = this.#tails.get(storage) ?? new BacklogReader(this.#parts, storage);
-      this.#tails.set(storage, tail);
-      return tail;
-    });
+    return this.#parts
+      .storages()
+      .map((storage) => this.#tails.getOrInsertComputed(storage, () => new BacklogReader(this.#parts, storage)));
   }
 }
 

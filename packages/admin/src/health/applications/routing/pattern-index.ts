@@ -16,11 +16,8 @@ export class PatternIndex<T> {
 
   set(pattern: string, value: T): void {
     let node = this.#root;
-    for (const word of wordsOf(pattern)) {
-      const child = node.children.get(word) ?? { children: new Map(), isHash: word === "#" };
-      node.children.set(word, child);
-      node = child;
-    }
+    for (const word of wordsOf(pattern))
+      node = node.children.getOrInsertComputed(word, () => ({ children: new Map(), isHash: word === "#" }));
     node.value = value;
   }
 

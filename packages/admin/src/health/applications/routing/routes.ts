@@ -60,8 +60,7 @@ class Source {
 
   add(edge: Edge, isExpecting: boolean): void {
     const { key, to, goneAt } = edge;
-    const bundle = this.#byKey.get(key) ?? new Bundle();
-    this.#byKey.set(key, bundle);
+    const bundle = this.#byKey.getOrInsertComputed(key, () => new Bundle());
     if (key !== undefined && this.#isPattern(key)) this.#patterns.set(key, bundle);
     for (const each of [this.all, bundle]) each.add(edge, isExpecting);
     if (goneAt !== undefined) return;
@@ -157,9 +156,7 @@ export class Routes {
 
   /** The binding keys on the ways from the exchange to permanent queues. */
   boundKeysOf(exchange: string): readonly string[] {
-    const keys = this.#boundKeys.get(exchange) ?? this.#findBoundKeys(exchange);
-    this.#boundKeys.set(exchange, keys);
-    return keys;
+    return this.#boundKeys.getOrInsertComputed(exchange, () => this.#findBoundKeys(exchange));
   }
 
   #findBoundKeys(exchange: string): readonly string[] {
