@@ -13,7 +13,13 @@ import { readArguments } from "../ports/difference.ts";
 import type { JetStream, PulledMessage, QueueStream } from "../ports/jetstream.ts";
 import type { Delivery, Properties, PropertyCodec } from "../ports/message.ts";
 import type { QueueCounters } from "../ports/reporting/reports.ts";
-import type { Browser, StreamOffset, SubscribeOptions, Subscriber, Subscription } from "../ports/virtual-host.ts";
+import type {
+  ReadOnlyBrowser,
+  StreamOffset,
+  SubscribeOptions,
+  Subscriber,
+  Subscription,
+} from "../ports/virtual-host.ts";
 import { QueueTraffic } from "../queue/client/traffic.ts";
 import type { AlarmLabels } from "../util/alarms.ts";
 import type { Receiver } from "../util/stalls.ts";
@@ -85,7 +91,7 @@ export class StreamQueues {
   }
 
   /** Reads from the first retained message. */
-  browse(queue: Queue): Browser {
+  browse(queue: Queue): ReadOnlyBrowser {
     let arrived = (): void => undefined;
     const tail = new Tail(this.streamOf(queue), 0, () => arrived(), this.#log);
     const toDelivery = this.#toDeliveries(queue);

@@ -66,28 +66,25 @@ export class QueueReading {
   }
 
   async peek(queue: string, count: number): Promise<Refusal | readonly ManagedMessage[]> {
-    const browser = await this.#virtualHost.browse(this.#client, queue);
-    if (isRefusal(browser)) return browser;
-    try {
-      const messages: ManagedMessage[] = [];
-      for (let room = MAX_READ_BYTES, largest = 1; messages.length < count && room > 0;) {
-        // Batches double, because the size of the messages is unknown at first.
-        const fitting = Math.min(MAX_PEEK_BATCH, messages.length + 1, Math.ceil(room / largest));
-        const wanted = Math.min(count - messages.length, fitting);
-        const read = await browser.read(wanted);
-        if (read === undefined) return refuse("no-queue", { queue: toWord("queue", queue) });
-        for (const delivery of read) {
-          if (room <= 0) break;
-          messages.push(toMessage(delivery));
-          largest = Math.max(largest, sizeOf(delivery));
-          room -= sizeOf(delivery);
-        }
-        if (read.length < wanted) break;
+    const opened = await this.#virtualHost.browse(this.#client, queue);
+    if (isRefusal(opened)) return opened;
+    using browser = opened;
+    const messages: ManagedMessage[] = [];
+    for (let room = MAX_READ_BYTES, largest = 1; messages.length < count && room > 0;) {
+      // Batches double, because the size of the messages is unknown at first.
+      const fitting = Math.min(MAX_PEEK_BATCH, messages.length + 1, Math.ceil(room / largest));
+      const wanted = Math.min(count - messages.length, fitting);
+      const read = await browser.read(wanted);
+      if (read === undefined) return refuse("no-queue", { queue: toWord("queue", queue) });
+      for (const delivery of read) {
+        if (room <= 0) break;
+        messages.push(toMessage(delivery));
+        largest = Math.max(largest, sizeOf(delivery));
+        room -= sizeOf(delivery);
       }
-      return messages;
-    } finally {
-      browser.close();
+      if (read.length < wanted) break;
     }
+    return messages;
   }
 
   async get(queue: string, count: number, after: AfterGet): Promise<Refusal | readonly TakenMessage[]> {

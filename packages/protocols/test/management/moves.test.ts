@@ -100,7 +100,7 @@ it.for<[string, number[], Partial<typeof USUAL>, string?]>([
       async *looping() {
         yield* all();
       },
-      close: vi.fn(),
+      [Symbol.dispose]: vi.fn(),
       async take(_: string, sequences: readonly number[]) {
         const found = sequences.filter((sequence) => ready.includes(sequence));
         taken.push(...found);

@@ -194,7 +194,12 @@ it.for([
       ...hostWith(outcomes),
       describeQueue: () => ({}),
       checkQueue: async () => ({ messages: 2 }),
-      browse: async () => ({ read: async () => deliveries, take: async () => deliveries, putBack, close: vi.fn() }),
+      browse: async () => ({
+        read: async () => deliveries,
+        take: async () => deliveries,
+        putBack,
+        [Symbol.dispose]: vi.fn(),
+      }),
     };
     const explorer = new Management(fake(host), undefined, newClient()).explore("q");
     const [{ status }] = await Promise.allSettled([explorer.move({}, { kind: "queue", name: "other" })]);
