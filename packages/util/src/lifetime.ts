@@ -37,6 +37,10 @@ export class Lifetime {
     this.#ends.clear();
   }
 
+  [Symbol.dispose](): void {
+    this.end();
+  }
+
   /** Runs the task once. Returns a function that cancels it. */
   after(delayMs: number, task: () => void): () => void {
     if (this.hasEnded) return () => undefined;

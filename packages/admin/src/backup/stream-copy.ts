@@ -138,16 +138,12 @@ export class StreamCopy {
     const isKept = ({ subject, sequence }: Entry): boolean =>
       sequence >= Math.max(this.listed.state.first_seq, this.#rollups.get(subject) ?? 0) &&
       (sequence <= this.checkpointsUpTo || !isCheckpointSubject(subject));
-    const file = await open(this.#spool);
-    try {
-      for (const size of this.#batchSizes) {
-        this.#job.signal.throwIfAborted();
-        const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(size));
-        if (bytesRead < size) throw new Error(`${this.#spool} is truncated`);
-        yield [...decodeEntries(buffer)].filter(isKept);
-      }
-    } finally {
-      await file.close();
+    await using file = await open(this.#spool);
+    for (const size of this.#batchSizes) {
+      this.#job.signal.throwIfAborted();
+      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(size));
+      if (bytesRead < size) throw new Error(`${this.#spool} is truncated`);
+      yield [...decodeEntries(buffer)].filter(isKept);
     }
   }
 }

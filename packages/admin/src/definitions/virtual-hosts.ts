@@ -7,14 +7,6 @@ export async function withVirtualHosts<T>(
   broker: ManagedBroker,
   use: (manage: (vhost: string) => Promise<Management | undefined>) => Promise<T>,
 ): Promise<T> {
-  const opened: Management[] = [];
-  try {
-    return await use(async (vhost) => {
-      const management = await broker.manage(vhost);
-      if (management !== undefined) opened.push(management);
-      return management;
-    });
-  } finally {
-    await Promise.all(opened.map((management) => management.close()));
-  }
+  await using opened = new AsyncDisposableStack();
+  return await use(async (vhost) => opened.use(await broker.manage(vhost)));
 }

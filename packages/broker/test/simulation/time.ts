@@ -102,6 +102,10 @@ class Timer {
     this.#process?.timers.delete(this);
   }
 
+  [Symbol.dispose]() {
+    this.close();
+  }
+
   ref() {
     return this;
   }

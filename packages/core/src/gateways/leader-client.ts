@@ -186,7 +186,7 @@ export class LeaderClient {
   ): Promise<T | "deposed" | "nobody"> {
     const { topology, gateways, isRolledBack } = this.#parts;
     const { reconnects } = gateways;
-    const waiting = new Lifetime();
+    using waiting = new Lifetime();
     // Each of a connection's channels may be waiting.
     if (signal !== undefined) setMaxListeners(0, signal);
     const deposed = new Promise<"deposed" | "nobody">((resolve) => {
@@ -197,11 +197,7 @@ export class LeaderClient {
         else if (reconnects !== gateways.reconnects) resolve("nobody");
       });
     });
-    try {
-      return await Promise.race([answer, deposed]);
-    } finally {
-      waiting.end();
-    }
+    return await Promise.race([answer, deposed]);
   }
 
   /** If there is no answer, the caller finds the leader and repeats the call. */

@@ -217,32 +217,28 @@ async function isInAfterMove(inside: NatsConnection, { publishing, delivering }:
 async function isIn(inside: NatsConnection, connection: NatsConnection): Promise<boolean> {
   const inbox = createInbox();
   const secret = randomBytes(16).toString("base64url");
-  const attempt = new Lifetime();
-  try {
-    return await new Promise<boolean>((resolve, reject) => {
-      attempt.after(REQUEST_TIMEOUT_MS, () => resolve(false));
-      connection.subscribe(inbox, {
-        max: 1,
-        callback: (error, message) => {
-          if (error === null) resolve(message.string() === secret);
-          else reject(error);
-        },
-      });
-      const publish = (): void => {
-        try {
-          inside.publish(inbox, secret);
-        } catch (error) {
-          reject(error);
-        }
-      };
-      connection.flush().then(() => {
-        publish();
-        attempt.every(PROOF_RETRY_INTERVAL_MS, publish);
-      }, reject);
+  using attempt = new Lifetime();
+  return await new Promise<boolean>((resolve, reject) => {
+    attempt.after(REQUEST_TIMEOUT_MS, () => resolve(false));
+    connection.subscribe(inbox, {
+      max: 1,
+      callback: (error, message) => {
+        if (error === null) resolve(message.string() === secret);
+        else reject(error);
+      },
     });
-  } finally {
-    attempt.end();
-  }
+    const publish = (): void => {
+      try {
+        inside.publish(inbox, secret);
+      } catch (error) {
+        reject(error);
+      }
+    };
+    connection.flush().then(() => {
+      publish();
+      attempt.every(PROOF_RETRY_INTERVAL_MS, publish);
+    }, reject);
+  });
 }
 
 /** A token is a password without a user; a user's JWT comes with its seed. */
