@@ -33,7 +33,7 @@ export class NamespaceStreams {
 
   /** The shared stream first. */
   get all(): readonly EntityStream[] {
-    return [this.#shared, ...[...this.#own.values()].map(({ stream }) => stream)];
+    return [this.#shared, ...this.#own.values().map(({ stream }) => stream)];
   }
 
   /** Opens the existing streams, and from now on those that other gateways create. */

@@ -10,7 +10,7 @@ export class StoredMessages {
 
   /** How many messages a later run could store again. */
   get uncertain(): number {
-    return [...this.#expected.values()].reduce((sum, count) => sum + count, this.unrecognisable);
+    return this.#expected.values().reduce((sum, count) => sum + count, this.unrecognisable);
   }
 
   add(delivery: RemoteDelivery): void {

@@ -23,7 +23,7 @@ export async function isUnused({ context }: LocalGateway, queue: Queue): Promise
   if (gateways.others.length > 0) {
     const asking = gateways.callAll("consumers", { queue: name }, ANSWER_TIMEOUT_MS);
     const [{ answers, unresponsive }] = await Promise.all([asking, topology.sync()]);
-    if (unresponsive.length > 0 || [...answers.values()].some((consumers) => consumers > 0)) return false;
+    if (unresponsive.length > 0 || answers.values().some((consumers) => consumers > 0)) return false;
   }
   const filters = topology.filters(name);
   if (filters.length > MAX_FILTERS || topology.levelsOf(queue).length > 0) return false;

@@ -95,7 +95,7 @@ function matching(
 ): ReadonlySet<ConsumerState> {
   const found = new Set<ConsumerState>();
   const index = new FilterIndex<ConsumerState>();
-  const records = new Set([...subjects.keys()].map(recordsLike));
+  const records = new Set(subjects.keys().map(recordsLike));
   for (const state of states) {
     if (records.has(recordFilter(root, state.queue))) found.add(state);
     for (const filter of state.filters) {

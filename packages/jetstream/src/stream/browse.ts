@@ -126,7 +126,7 @@ export class Browser {
     const subjects = await this.#stream.subjects(filter);
     if (subjects.size > MAX_LISTED_SUBJECTS) this.#unlistedFilters.add(filter);
     else this.#unlistedFilters.delete(filter);
-    return [...subjects.values()].reduce((sum, each) => sum + each, 0);
+    return subjects.values().reduce((sum, each) => sum + each, 0);
   }
 }
 

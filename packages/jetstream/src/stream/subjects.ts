@@ -46,7 +46,7 @@ export class SubjectBudget {
     const latest = new Map(
       [...this.counters].sort((a, b) => a.readAt - b.readAt).map(({ stream, subjects }) => [stream.name, subjects]),
     );
-    return [...latest.values()].reduce((sum, each) => sum + each, 0);
+    return latest.values().reduce((sum, each) => sum + each, 0);
   }
 
   /** Whether clients have to wait. */

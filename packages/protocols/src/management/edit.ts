@@ -49,7 +49,7 @@ function editProperties(encoded: Uint8Array, edit: MessageEdit): Uint8Array {
   const changes = changesTo(propertiesToJson(encoded), edit.properties);
   if (changes.properties.size + changes.headers.size === 0) return encoded;
   const { headers = [], ...others } = decodeProperties(encoded);
-  const replaced = new Set([...changes.properties.keys()].map(toPropertyName));
+  const replaced = new Set(changes.properties.keys().map(toPropertyName));
   const added = toTable(Object.fromEntries(changes.headers)).map(
     ([name, field]) => [name, fieldLike(getField(headers, name), changes.headers.get(name), field)] as const,
   );

@@ -117,7 +117,7 @@ export class Authorizations {
 
   #schedule(): void {
     clearTimeout(this.#timer);
-    const next = Math.min(...[...this.#granted.values()].map(({ expiresAt }) => expiresAt));
+    const next = Math.min(...this.#granted.values().map(({ expiresAt }) => expiresAt));
     if (next === Number.POSITIVE_INFINITY) return;
     const delay = Math.min(Math.max(next - Date.now(), 1), MAX_TIMER_DELAY_MS);
     this.#timer = setTimeout(() => this.#expire(), delay).unref();

@@ -113,7 +113,7 @@ export class Sizes {
     const totals = sum([...this.#pages, ...added]);
     const pages: Page[] = [];
     for (const page of this.#pages) {
-      const isDoubtful = [...page.tallies.keys()].some((token) => isInDoubt(totals.get(token), counts.get(token) ?? 0));
+      const isDoubtful = page.tallies.keys().some((token) => isInDoubt(totals.get(token), counts.get(token) ?? 0));
       const current = isDoubtful ? await this.#list(page) : [page];
       if (isDoubtful) {
         for (const [token, tally] of page.tallies)
@@ -196,7 +196,7 @@ function sum(pages: readonly Page[]): Tallies {
 
 /** Joins neighbours that fit into one listing. */
 function joined(pages: readonly Page[]): readonly Page[] {
-  const countOf = ({ tallies }: Page): number => [...tallies.values()].reduce((all, { count }) => all + count, 0);
+  const countOf = ({ tallies }: Page): number => tallies.values().reduce((all, { count }) => all + count, 0);
   const result: Page[] = [];
   for (const page of pages) {
     const last = result.at(-1);

@@ -112,7 +112,7 @@ export class Leases {
   /** The keys of the current leases of all gateways. */
   async list(): Promise<ReadonlySet<string>> {
     const subjects = await this.#store.subjects(`${this.#subject}.*`);
-    return new Set([...subjects.keys()].map((subject) => subject.slice(this.#subject.length + 1)));
+    return new Set(subjects.keys().map((subject) => subject.slice(this.#subject.length + 1)));
   }
 
   end(key: string | number): Promise<void> {

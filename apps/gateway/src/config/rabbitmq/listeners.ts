@@ -192,5 +192,5 @@ export const IMAGE_DEFAULTS: ReadonlyMap<string, Given> = new Map(
 );
 
 export function isImageDefault(value: Given | undefined): boolean {
-  return [...IMAGE_DEFAULTS.values()].some(({ from }) => from === value?.from);
+  return IMAGE_DEFAULTS.values().some(({ from }) => from === value?.from);
 }

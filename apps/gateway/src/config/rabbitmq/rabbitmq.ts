@@ -107,7 +107,7 @@ export function withRabbitMqSettings(
   for (const { from, risk, remedy } of ignoredSettings) warnings.push(`${from} has no effect: ${risk}; ${remedy}`);
   // `checkPeers` reports this one.
   const fatal = given.natsUrl === undefined && !read(given, "singleNode") ? peerSetting : undefined;
-  for (const from of new Set([...conf.values()].map((value) => value.from)))
+  for (const from of new Set(conf.values().map((value) => value.from)))
     if (from !== fatal?.from) warnings.push(`${from} is not supported and has no effect`);
   return { given, warnings, ...logins, peerSetting, ignoredSettings, defaultLimits };
 }

@@ -117,7 +117,7 @@ export class Gateways {
   /** The session replaces any earlier one of that origin. */
   join(session: Session, origin: string): Gateway {
     const gateway =
-      [...this.sessions.keys()].find((each) => each.origin === origin) ?? new JoinedGateway(origin, session.isRemote);
+      this.sessions.keys().find((each) => each.origin === origin) ?? new JoinedGateway(origin, session.isRemote);
     const before = this.sessions.get(gateway);
     if (before !== undefined) before.isOpen = false;
     gateway.congestionChanged({ isCongested: false });

@@ -86,7 +86,7 @@ function decode(part: string): string {
 function toCheck(grants: readonly Grant[]): (right: string, key: string | undefined) => boolean {
   const rights = new Set(grants.map(({ right }) => right));
   const byStart = Map.groupBy(grants, ({ key }) => key?.start ?? "");
-  const lengths = [...new Set([...byStart.keys()].map(({ length }) => length))];
+  const lengths = [...new Set(byStart.keys().map(({ length }) => length))];
   return (right, key) =>
     key === undefined
       ? rights.has(right)
