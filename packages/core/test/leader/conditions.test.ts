@@ -24,6 +24,10 @@ function queuesOf(context: Leader): Queues {
   return new Queues(fake(context), lifecycle, fake({}), fake(subscriptions), fake({}));
 }
 
+function declarationsOf(context: Leader): QueueDeclarations {
+  return new QueueDeclarations(fake(context), fake({}), queuesOf(context), fake({}), fake({}));
+}
+
 describe("a client's deletion of a queue", () => {
   const missing = ({ count }: Leader) => count.mockRejectedValue(new ConsumerMissing("no consumer"));
   const replaced = ({ count, topology }: Leader) =>
@@ -109,8 +113,7 @@ describe("a closed connection's exclusive queues", () => {
     const context = { ...leader({ exclusive }), isConnected: () => isOpen, profile: {} };
     extend(context, "gateways", { presentId: () => "self", isAlive: () => true });
     const spec = fake<QueueSpec>({ name: "q", type: "classic", exclusive: true, durable: false, autoDelete: false });
-    const declarations = new QueueDeclarations(fake(context), fake({}), queuesOf(context), fake({}), fake({}));
-    await declarations.declare({ connection: "next", replica: "self" }, spec);
+    await declarationsOf(context).declare({ connection: "next", replica: "self" }, spec);
     expect(context.topology.removeQueue.mock.calls.length > 0).toBe(!isOpen);
   });
 });
