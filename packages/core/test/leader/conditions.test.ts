@@ -8,6 +8,7 @@ import { Cleanup } from "../../src/leader/cleanup.ts";
 import { Conversion } from "../../src/leader/conversion.ts";
 import { DeadGateways } from "../../src/leader/dead-gateways.ts";
 import { Expiry } from "../../src/leader/expiry.ts";
+import { QueueDeclarations } from "../../src/leader/queue-declarations.ts";
 import { QueueLifecycle } from "../../src/leader/queue-lifecycle.ts";
 import { Queues } from "../../src/leader/queues.ts";
 import { ConsumerRestorer, LOST_FILTER, MISSING } from "../../src/leader/repair/consumer-restorer.ts";
@@ -21,6 +22,10 @@ function queuesOf(context: Leader): Queues {
   const lifecycle = new QueueLifecycle(fake(context), fake({ forget: vi.fn() }), fake({}), fake({}));
   const subscriptions = { has: vi.fn(), remove: vi.fn(), removeQueue: vi.fn() };
   return new Queues(fake(context), lifecycle, fake({}), fake(subscriptions), fake({}));
+}
+
+function declarationsOf(context: Leader): QueueDeclarations {
+  return new QueueDeclarations(fake(context), fake({}), queuesOf(context), fake({}), fake({}));
 }
 
 describe("a client's deletion of a queue", () => {
@@ -108,7 +113,7 @@ describe("a closed connection's exclusive queues", () => {
     const context = { ...leader({ exclusive }), isConnected: () => isOpen, profile: {} };
     extend(context, "gateways", { presentId: () => "self", isAlive: () => true });
     const spec = fake<QueueSpec>({ name: "q", type: "classic", exclusive: true, durable: false, autoDelete: false });
-    await queuesOf(context).declare({ connection: "next", replica: "self" }, spec);
+    await declarationsOf(context).declare({ connection: "next", replica: "self" }, spec);
     expect(context.topology.removeQueue.mock.calls.length > 0).toBe(!isOpen);
   });
 });

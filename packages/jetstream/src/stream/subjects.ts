@@ -35,9 +35,7 @@ export class SubjectBudget {
   #isSpent: boolean = false;
 
   static of(storeDir: string): SubjectBudget {
-    const budget = budgets.get(storeDir) ?? new SubjectBudget();
-    budgets.set(storeDir, budget);
-    return budget;
+    return budgets.getOrInsertComputed(storeDir, () => new SubjectBudget());
   }
 
   get limit(): number {
@@ -48,7 +46,7 @@ export class SubjectBudget {
     const latest = new Map(
       [...this.counters].sort((a, b) => a.readAt - b.readAt).map(({ stream, subjects }) => [stream.name, subjects]),
     );
-    return [...latest.values()].reduce((sum, each) => sum + each, 0);
+    return latest.values().reduce((sum, each) => sum + each, 0);
   }
 
   /** Whether clients have to wait. */
