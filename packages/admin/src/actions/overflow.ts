@@ -2,6 +2,7 @@
 
 import type { JsonObject, Management } from "@amqp/protocols";
 import { toName } from "@amqp/translator";
+import { isUsed } from "../shovels/unroutable.ts";
 
 /** The messages that one queue has lost. They are counted just before the change. */
 export interface Overflow {
@@ -52,12 +53,7 @@ function keepsDeadLetters(management: Management, { name, policy }: QueueReport)
   if (policy?.deadLetter === undefined) return false;
   const { exchange: word, key = name } = policy.deadLetter;
   if (word === "") return key !== name && management.inspector.idOf("queue", key) !== undefined;
-  const exchange = toName(word);
-  return (
-    management.bindings(undefined, exchange).length > 0 ||
-    management.exchangeBindings().some(({ source }) => source === exchange) ||
-    management.exchanges(exchange)[0]?.alternate !== undefined
-  );
+  return isUsed(management, toName(word));
 }
 
 async function countOverflow(management: Management, before: QueueReport, after: QueueReport): Promise<number> {

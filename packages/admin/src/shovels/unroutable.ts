@@ -79,7 +79,7 @@ async function readersOf({ inspector: { nats } }: Management): Promise<readonly 
 }
 
 /** Whether any message of this exchange could reach a queue or an outlet. */
-function isUsed({ inspector }: Management, exchange: string): boolean {
+export function isUsed({ inspector }: Management, exchange: string): boolean {
   const reached = new Set([exchange]);
   // The loop also visits the exchanges that it adds.
   for (const name of reached) {
