@@ -8,6 +8,7 @@ import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { bootGateway } from "../harness/gateways/booted.ts";
 import { type Started, start } from "../harness/gateways/command.ts";
+import { startGateway } from "../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
@@ -263,11 +264,15 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     expect(await idsHere(queue)).toEqual(numbers(700));
   });
 
-  it("keeps a message on its last delivery if the login cannot write a copy", async () => {
-    const channel = await fill("readonly", 1, () => TOO_LARGE, quorum(0));
+  async function readerUrl(): Promise<string> {
     await tellRabbit("PUT", "users/reader", { password: "reader", tags: "" });
     await tellRabbit("PUT", "permissions/%2F/reader", { ...ALL, write: "" });
-    const url = `amqp://reader:reader@${new URL(rabbitUrl).host}`;
+    return `amqp://reader:reader@${new URL(rabbitUrl).host}`;
+  }
+
+  it("keeps a message on its last delivery if the login cannot write a copy", async () => {
+    const channel = await fill("readonly", 1, () => TOO_LARGE, quorum(0));
+    const url = await readerUrl();
     expect(await migrate("--run", "--until-empty", "--queues", "^readonly", "--amqp-url", url).end).toMatchObject({
       code: 1,
       out: expect.stringContaining("write to amq.default"),
@@ -426,7 +431,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
   it("keeps the message of a blocked shovel that cannot copy it, however often its gateway restarts", async () => {
     const channel = await fill("halted", 1, () => TOO_LARGE, quorum(2));
     const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: (await startNats()).url };
-    const value = { "src-uri": rabbitUrl, "src-queue": "halted", "dest-uri": "amqp://" };
+    const value = { "src-uri": await readerUrl(), "src-queue": "halted", "dest-uri": "amqp://" };
     for (const [run, state] of ["blocked", "blocked", "terminated", "terminated"].entries()) {
       const gateway = await bootGateway({ env, args: ["--management-port", "0"] });
       const api = new Http(managementUrl(gateway));
@@ -441,6 +446,32 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
       await gateway.stop();
     }
   });
+
+  it("keeps the messages of blocked shovels, however often their gateway crashes", async () => {
+    const shovels = {
+      "crashed.queue": { "src-uri": rabbitUrl, "dest-queue": "any" },
+      "crashed.kept": { "src-uri": rabbitUrl },
+      "crashed.readonly": { "src-uri": await readerUrl(), "dest-queue": "any" },
+    };
+    const env = { AMQP_PROFILE: "rabbitmq", AMQP_USER: "guest:guest", NATS_URL: (await startNats()).url };
+    for (let run = 0; run < 5; run++) {
+      const gateway = await startGateway({ env, args: ["--management-port", "0"] });
+      const api = new Http(managementUrl(gateway));
+      for (const [name, ends] of Object.entries(shovels)) {
+        if (run === 0) await fill(name, 1, () => TOO_LARGE, quorum(2));
+        const value = { "src-queue": name, "dest-uri": "amqp://", ...ends };
+        if (run === 0) await api.ask("PUT", `parameters/shovel/%2F/${name}`, { value });
+        const isHalted = name.endsWith("readonly") && run >= 2;
+        await expect
+          .poll(() => api.get(`shovels/vhost/%2F/${name}`), { message: `${name} in run ${run}` })
+          .toMatchObject(isHalted ? { state: "terminated" } : { state: "blocked", pending: 1 });
+      }
+      await gateway.kill("SIGKILL");
+    }
+    const channel = await onRabbit(GUEST);
+    for (const name of Object.keys(shovels))
+      await expect.poll(() => channel.checkQueue(name)).toMatchObject({ messageCount: 1 });
+  }, 300_000);
 
   it.for([
     ["a-stream", { "x-queue-type": "stream" }, { "src-consumer-args": { "x-stream-offset": "first" } }],

@@ -3,6 +3,7 @@ import type { Faults } from "./fault.ts";
 
 const SHOVELS = "packages/admin/src/shovels";
 const WAITING = "e2e/shovels/waiting.test.ts";
+const OTHER_BROKER = "e2e/shovels/faults/other-broker.test.ts";
 const REPLAYS = "e2e/shovels/replays.test.ts";
 
 export const SHOVEL_FAULTS: Faults = {
@@ -41,6 +42,18 @@ export const SHOVEL_FAULTS: Faults = {
     file: WAITING,
     title: "waits for its queue in the default exchange of another virtual host",
     failure: "to match object",
+  },
+  "crash-exhausts-a-remote-delivery-limit": {
+    patches: [[`${SHOVELS}/delivery-limit.ts`, "const MAX_HELD_FAILURES = 2;", "const MAX_HELD_FAILURES = 3;"]],
+    file: OTHER_BROKER,
+    title: "keeps a blocking message through a crash, with its named exchange",
+    failure: "the source after the crash",
+  },
+  "forged-copy-chooses-an-exchange": {
+    patches: [[`${SHOVELS}/signed-copy.ts`, "signer === user", "true"]],
+    file: OTHER_BROKER,
+    title: "lets no publisher choose an exchange by the header of a copy",
+    failure: "the forged message",
   },
   "second-dead-letter-counts-as-echo": {
     patches: [[`${SHOVELS}/events/trail.ts`, 'getField(headers, "x-death") === undefined', "true"]],

@@ -60,6 +60,7 @@ it("keeps its messages through a stop of the only gateway", async () => {
   await publish(before, texts);
   await expect.poll(stateOf(before.http, "s")).toMatchObject({ state: "blocked", pending: 5 });
   await before.gateway.stop();
+  expect((await runCommand(["shovel", "list"], env)).out).toMatch(/s +terminated +- +- +no gateway is running/);
   const { http, channel } = await serve(env);
   await channel.assertQueue("out");
   await http.ask("PUT", "parameters/shovel/%2F/s", { value: shovel(TO_QUEUE) });

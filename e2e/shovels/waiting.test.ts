@@ -4,7 +4,7 @@ import { drain } from "../harness/amqplib/drain.ts";
 import { freePort } from "../harness/free-ports.ts";
 import { until } from "../harness/patience.ts";
 import { numbered } from "../nats-apps/routes/site.ts";
-import { define, stateOf } from "./call-fixtures.ts";
+import { define, fromNats, stateOf } from "./call-fixtures.ts";
 import { HERE, shovelSite } from "./shared-site.ts";
 import { EVENTS } from "./site.ts";
 
@@ -123,6 +123,40 @@ it("a shovel binds its src-queue again when its exchange is declared again", asy
   await channel.deleteExchange(name);
   await channel.assertExchange(name, "fanout");
   await expect.poll(() => http().get(`exchanges/%2F/${name}/bindings/source`)).toHaveLength(1);
+});
+
+it("a shovel from a subject counts and logs the events that an edit drops", async () => {
+  const events = { ...EVENTS, "dest-predeclared": true };
+  await define(http(), "live", fromNats("live", "absent", events), "blocked");
+  for (const text of TEXTS) site.nats().publish("live", text);
+  await expect.poll(stateOf(http(), "live")).toMatchObject({ pending: 21 });
+  await put("live", fromNats("live", "absent-too", events));
+  await expect.poll(stateOf(http(), "live")).toMatchObject({ state: "blocked", pending: 0, failed: 21 });
+  expect(JSON.stringify(site.gateway(0).lines)).toContain("a shovel has lost 21 messages");
+});
+
+describe("src-start-time", () => {
+  it("in the future skips the events before it", async () => {
+    const { name, channel } = await declare();
+    await (await site.streams()).add({ name, subjects: [`${name}.>`] });
+    const stream = { "src-stream": name, "src-consumer": "c", "src-start-time": "2200-01-01T00:00:00Z" };
+    await define(http(), name, fromNats(`${name}.>`, name, { ...EVENTS, ...stream }));
+    await site.client().publish(`${name}.k`, "early");
+    const { consumers } = await site.client().jetstreamManager();
+    await expect.poll(() => consumers.info(name, "c")).toMatchObject({ ack_floor: { stream_seq: 1 } });
+    expect(await drain(channel, name)).toEqual([]);
+  });
+
+  it.for(["2027-02-31T12:00:00Z", "9999-01-01T00:00:00Z", "1500-01-01T00:00:00Z", "2027-01-01 12:00:00+01"])(
+    "cannot be %s",
+    async (time) => {
+      const stream = { "src-stream": "s", "src-consumer": "c", "src-start-time": time };
+      expect(await put("timed", fromNats("timed", "timed", { ...EVENTS, ...stream }))).toMatchObject({
+        status: 400,
+        body: { reason: expect.stringContaining("src-start-time") },
+      });
+    },
+  );
 });
 
 it("a shovel names its consumer, and deletes itself after its duration", async () => {
@@ -255,4 +289,18 @@ it("a blocked shovel repeats only its first message, which the other queues of a
   await until(() => received.filter((text) => text === TEXTS[0]).length >= 3);
   const others = received.filter((text) => text !== TEXTS[0]);
   expect(others).toEqual([...new Set(others)]);
+});
+
+it.for([
+  ["an exchange without a queue", "dropped"],
+  ["an alternate exchange without a queue", "dropped"],
+  ["an outlet", "dead-lettered"],
+])("by the same rule, a lower length limit whose dead letters go to %s has %s them", async ([receiver, fate]) => {
+  const { name: next } = await declare("fanout");
+  const { name, channel } = await declare("fanout", receiver?.includes("alternate") ? { alternateExchange: next } : {});
+  if (receiver?.startsWith("an exchange")) await channel.bindExchange(next, name, "");
+  if (receiver === "an outlet") await http().ask("PUT", `outlets/%2F/${name}`, { exchange: name });
+  await publish("", name, TEXTS);
+  const definition = JSON.stringify({ "max-length": 1, "dead-letter-exchange": name });
+  expect((await site.command("policy", "set", name, `^${name}$`, definition)).out).toContain(`${fate} 20 messages`);
 });

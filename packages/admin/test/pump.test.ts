@@ -11,13 +11,17 @@ interface Plan extends Partial<PumpEnds> {
   /** The destination refuses each of these once. */
   readonly refused?: string[];
   readonly total?: number;
-  readonly isAtRisk?: boolean;
+  /** How often b has failed before. */
+  readonly failures?: number;
+  readonly takesCopies?: boolean;
 }
 
 /** Starts a pump whose source delivers a, b and c. */
-function start({ refused = [], total = 3, isAtRisk = false, ...ends }: Plan) {
+function start({ refused = [], total = 3, failures: count = 0, takesCopies = true, ...ends }: Plan) {
   const events: string[] = [];
   const note = (event: string) => async () => void events.push(event);
+  const checkCopy = async () => (takesCopies ? undefined : Promise.reject(new Error("no right")));
+  const failures = { count, checkCopy, requeueCopy: () => checkCopy().then(note("copy")) };
   const unused = { ensureQueue: vi.fn(), bindOwnQueue: vi.fn(), consume: vi.fn(), store: vi.fn() };
   const store: Endpoint["store"] = async (messages, stored) => {
     const failing = refused.shift();
@@ -25,12 +29,18 @@ function start({ refused = [], total = 3, isAtRisk = false, ...ends }: Plan) {
     if (failing !== undefined) throw new Error("full");
   };
   const pump = new Pump({
-    openSource: async () => ({ ...unused, isAtRisk, requeueCopy: note("copy"), close: note("close") }),
+    openSource: async () => ({ ...unused, close: note("close") }),
     prepareSource: async () => undefined,
     consume: async (_, { deliver }) => {
       for (const routingKey of "abc")
         deliver(
-          { exchange: "", routingKey, properties: Buffer.of(), body: Buffer.of() },
+          {
+            exchange: "",
+            routingKey,
+            properties: Buffer.of(),
+            body: Buffer.of(),
+            failures: routingKey === "b" && count > 0 ? failures : undefined,
+          },
           () => void events.push(routingKey),
         );
       return total;
@@ -38,10 +48,10 @@ function start({ refused = [], total = 3, isAtRisk = false, ...ends }: Plan) {
     openDestination: async () => ({ ...unused, store, close: async () => undefined }),
     prepareDestination: async () => undefined,
     address: (message) => message as OutgoingMessage,
-    mayRequeueCopy: true,
     reconnectDelayMs: 1,
     changed: vi.fn(),
-    halt: note("halt"),
+    lost: vi.fn(),
+    halt: async (reason) => void events.push(reason === undefined ? "lift" : "halt"),
     ...ends,
   });
   onTestFinished(() => pump.stop());
@@ -58,14 +68,34 @@ it.each<[string, Plan, string, boolean]>([
 });
 
 it.each([
-  [true, "a c copy close"],
-  [false, "a c halt close"],
+  [1, true, "a c", "copy close"],
+  [2, true, "a c copy", "close"],
+  [1, false, "a c halt", "halt close"],
+  [2, false, "a c halt", "halt close"],
 ])(
-  "a stop protects a message that is near its delivery limit (copies allowed: %s)",
-  async (mayRequeueCopy, expected) => {
-    const { pump, events } = start({ refused: Array(999).fill("b"), isAtRisk: true, mayRequeueCopy });
+  "protects a refused message that has failed %i times from a crash and a stop (copies allowed: %s)",
+  async (failures, takesCopies, whenBlocked, atStop) => {
+    const { pump, events } = start({ refused: Array(999).fill("b"), failures, takesCopies });
     await until(() => pump.status.state === "blocked");
+    expect(events.splice(0).join(" ")).toBe(whenBlocked);
     await pump.stop();
-    expect(events.join(" ")).toBe(expected);
+    expect(events.join(" ")).toBe(atStop);
   },
 );
+
+it("lifts its halt when the message is stored", async () => {
+  const { pump, events } = start({ refused: ["b"], failures: 1, takesCopies: false });
+  await pump.ended;
+  expect(events.join(" ")).toBe("a c halt b lift close");
+});
+
+it("is blocked while its destination does not confirm", async () => {
+  const confirm = Promise.withResolvers<void>();
+  const store: Endpoint["store"] = (messages, stored) =>
+    confirm.promise.then(() => messages.forEach((_, n) => void stored(n)));
+  const { pump } = start({ total: 9, openDestination: async () => ({ store, close: async () => undefined }) });
+  await until(() => pump.status.state === "blocked");
+  expect(pump.status).toMatchObject({ state: "blocked", reason: "the destination does not confirm" });
+  confirm.resolve();
+  await until(() => pump.status.state === "running");
+});

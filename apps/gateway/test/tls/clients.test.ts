@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { Authority, missingOpenssl, type Pair, pem } from "@amqp/harness/authority.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { RemoteConnection } from "../../../../packages/admin/src/shovels/remote.ts";
+import { RemoteConnection } from "../../../../packages/admin/src/shovels/remote-connection.ts";
 import { parseUri } from "../../../../packages/admin/src/shovels/uri.ts";
 import { requestText } from "../../../../packages/protocols/src/auth/issuer-request.ts";
 import { readTrustProvider } from "../../src/config/listeners/trust-provider.ts";

@@ -7,7 +7,7 @@ import { inletRoute } from "./inlet-route.ts";
 import { toInlet } from "./inlets.ts";
 import { type EndOptions, opener, openLocal } from "./open-end.ts";
 import { suffixOf } from "./own-queues.ts";
-import type { PumpEnds } from "./pump.ts";
+import type { PumpEnds, PumpOwner } from "./pump.ts";
 import type { PumpRoute } from "./pump-route.ts";
 import type { Parameter } from "./store.ts";
 import { ruleFor } from "./unroutable.ts";
@@ -21,7 +21,7 @@ export function amqpRoute(
   parameter: Parameter,
   options: EndOptions & { readonly log: Logger },
   { key, sources }: { readonly key: string; readonly sources: LocalSources },
-): Omit<PumpEnds, "changed" | "halt"> {
+): Omit<PumpEnds, keyof PumpOwner> {
   const { vhost, name, value } = parameter;
   const shovel = parseShovel(value);
   const { source, destination, prefetch, deleteAfter, reconnectDelayMs } = shovel;
@@ -58,12 +58,13 @@ export function amqpRoute(
       await endpoint.ensureQueue(queue, queueArguments);
     },
     consume: async (endpoint, receiver) => {
-      const count = deleteAfter === "queue-length" ? await endpoint.ensureQueue(queue, queueArguments) : deleteAfter;
-      total ??= count === "never" ? Number.POSITIVE_INFINITY : count;
+      if (deleteAfter === "queue-length") total ??= (await endpoint.count(queue)).messages;
+      else total = deleteAfter === "never" ? Number.POSITIVE_INFINITY : deleteAfter;
       const reading = {
         prefetch: Math.min(prefetch, total),
         arguments: shovel.consumerArguments,
         tag: shovel.consumerTag,
+        signsCopies: (destination.queue ?? destination.exchange) === undefined,
       };
       if (total > 0) await endpoint.consume(queue, reading, receiver);
       return total;
@@ -89,7 +90,6 @@ export function amqpRoute(
         body,
       };
     },
-    mayRequeueCopy: (destination.queue ?? destination.exchange) !== undefined,
   };
   return { ...route, reconnectDelayMs, lifetimeMs: shovel.lifetimeMs };
 }

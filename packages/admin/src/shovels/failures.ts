@@ -9,6 +9,12 @@ export interface Fault {
   readonly remedy: string;
 }
 
+/** The messages that have ended with a source that does not keep them. */
+export interface Loss {
+  readonly fault: Fault;
+  readonly count: number;
+}
+
 export interface FailureReport {
   /** The calls or events that were refused, dropped or not answered, and the reason for the latest. */
   readonly failed?: number;

@@ -62,7 +62,6 @@ export function inletRoute(
       const rule = ruleFor(inlet.exchange, { hasFixedKey: false, keepsBacklog });
       return unlessInvalid({ ...message, ...rule, isForwarded, progress }, destination);
     },
-    mayRequeueCopy: false,
   };
 }
 

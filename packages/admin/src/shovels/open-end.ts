@@ -20,8 +20,12 @@ export function opener({ uris }: ShovelEnd, name: string, options: EndOptions): 
       try {
         if (!isAllowed(uri, options.hosts)) throw new Error(`AMQP_SHOVEL_HOSTS does not list the host of ${uri.shown}`);
         if (uri.host === "") return await openLocal(uri, options);
-        const { RemoteConnection } = await import("./remote.ts");
-        return await (await RemoteConnection.open(uri, `Shovel ${name}`, signal)).endpoint(lost, { isSole: true });
+        const [{ RemoteConnection }, { RemoteEndpoint }] = await Promise.all([
+          import("./remote-connection.ts"),
+          import("./remote.ts"),
+        ]);
+        const connection = await RemoteConnection.open(uri, `Shovel ${name}`, signal);
+        return await RemoteEndpoint.open(connection, lost, { isSole: true });
       } catch (error) {
         reasons.push((error as Error).message);
       }

@@ -1,21 +1,20 @@
 /** The source and the destination that a pump connects, and the ways in which a message can be skipped between them. */
 import type { Delivery } from "@amqp/core/ports";
 import type { DeliveryReceiver, RelayedMessage, RelayReceiver, StoreProgress } from "@amqp/protocols";
-import type { Endpoint, LocalEndpoint } from "./endpoint.ts";
+import type { Endpoint, LocalEndpoint, SourceMessage } from "./endpoint.ts";
 import type { Fault } from "./failures.ts";
 import type { ShovelledMessage, Stored } from "./unroutable.ts";
 
-export interface PumpSource extends Pick<Endpoint, "isAtRisk" | "isUnbound" | "stopTaking" | "requeueCopy" | "close"> {
-  /** The messages that wait at a source that the broker's own lists do not show. */
-  readonly backlog?: number;
-}
+type Observed = "trouble" | "check" | "close";
 
-export interface PumpDestination<Outgoing> extends Pick<Endpoint, "close"> {
+export type PumpSource = Pick<Endpoint, Observed | "backlog" | "loss" | "isUnbound" | "stopTaking">;
+
+export interface PumpDestination<Outgoing> extends Pick<Endpoint, Observed> {
   /** As in {@link Endpoint}. */
   store(messages: readonly Outgoing[], stored: Stored): Promise<void>;
 }
 
-export interface PumpedMessage extends RelayedMessage {
+export interface PumpedMessage extends SourceMessage {
   /** How long the message waits before it is forwarded, because it circles. Later messages overtake it. */
   readonly restMs?: number | undefined;
 }
@@ -57,8 +56,6 @@ export interface PumpRoute<Source = Endpoint, Destination = Endpoint, Outgoing =
   openDestination(lost: (error: Error) => void, signal: AbortSignal): Promise<Destination>;
   prepareDestination(destination: Destination): Promise<unknown>;
   address(message: RelayedMessage, progress: StoreProgress, destination: Destination): Outgoing | Skipped;
-  /** False if messages keep their exchange, which a copy in the source queue does not have. */
-  readonly mayRequeueCopy: boolean;
 }
 
 export type AnyPumpRoute = PumpRoute<PumpSource, PumpDestination<unknown>, unknown>;

@@ -46,6 +46,7 @@ export class CallShovel {
   /** The kinds of message that have found no answer. */
   readonly #unanswered: Set<"call" | "event"> = new Set();
   #calls: Calls | undefined;
+  #amqp: LocalEndpoint | undefined;
   #endSession: () => void = () => undefined;
   #unblock: NodeJS.Timeout | undefined;
 
@@ -58,7 +59,9 @@ export class CallShovel {
     const seesOnlyEvents =
       this.#counts.forwarded === 0 && this.#unanswered.has("event") && !this.#unanswered.has("call");
     const warning = seesOnlyEvents ? ONLY_EVENTS : undefined;
-    return { ...this.#state, ...this.#counts, warning, pending: this.#calls?.pending ?? 0 };
+    const reason = this.#state.state === "running" ? this.#amqp?.trouble : undefined;
+    const state = reason === undefined ? this.#state : { ...this.#state, state: "blocked" as const, reason };
+    return { ...state, ...this.#counts, warning, pending: this.#calls?.pending ?? 0 };
   }
 
   async stop(): Promise<void> {
@@ -89,6 +92,7 @@ export class CallShovel {
     let nats: NatsEnd | undefined;
     try {
       amqp = await openAmqp();
+      this.#amqp = amqp;
       nats = await this.#openNats(end);
       const session = { ...this.#reports(), definition, nats, amqp, content: new CallContent(natsHeaders), lost: end };
       this.#calls = definition.natsEnd === "src" ? new CallsToWorker(session) : new CallsToService(session);
@@ -114,7 +118,7 @@ export class CallShovel {
 
   async #prepare(amqp: LocalEndpoint): Promise<void> {
     const { definition } = this.#options;
-    const { queue, queueArguments } = definition.amqp;
+    const { queue, queueArguments, exchange } = definition.amqp;
     // The gateway's login may lack the right to ask.
     const [stream] = await amqp.management.inspector.nats.streamsOn(definition.subject).catch(() => []);
     if (stream !== undefined)
@@ -122,6 +126,8 @@ export class CallShovel {
         `the stream ${stream} stores ${definition.subject}, and would answer each call: use another subject, or "nats-mode": "events"`,
       );
     if (queue !== undefined) await amqp.ensureQueue(queue, queueArguments);
+    if (queue !== undefined && queueArguments === undefined) amqp.watch({ kind: "queue", name: queue });
+    else if (exchange) amqp.watch({ kind: "exchange", name: exchange });
   }
 
   async #finishCalls(): Promise<void> {
