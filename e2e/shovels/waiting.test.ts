@@ -135,6 +135,27 @@ it("a shovel from a subject counts and logs the events that an edit drops", asyn
   expect(JSON.stringify(site.gateway(0).lines)).toContain("a shovel has lost 21 messages");
 });
 
+it("a shovel of calls is blocked while its queue is missing", async () => {
+  const { name, channel } = await declare();
+  await define(http(), name, fromNats(name, name));
+  await channel.deleteQueue(name);
+  await expect.poll(stateOf(http(), name)).toMatchObject({ state: "blocked", reason: expect.stringContaining(name) });
+  await channel.assertQueue(name);
+  await expect.poll(stateOf(http(), name)).toMatchObject({ state: "running" });
+});
+
+it("a blocked shovel reports the loss of its source before its next attempt", async () => {
+  const { name } = await declare("fanout");
+  const ends = { "src-uri": site.far(), "src-exchange": name, "reconnect-delay": 3_600, ...(await down()) };
+  await define(http(), name, shovel(ends), "blocked");
+  const connection = await until(async () => {
+    const all: { name: string; user_provided_name?: string }[] = await http().get("connections");
+    return all.find(({ user_provided_name }) => user_provided_name === `Shovel ${name}`) ?? false;
+  });
+  await http().ask("DELETE", `connections/${encodeURIComponent(connection.name)}`);
+  await expect.poll(stateOf(http(), name)).toMatchObject({ state: "terminated" });
+});
+
 describe("src-start-time", () => {
   it("in the future skips the events before it", async () => {
     const { name, channel } = await declare();

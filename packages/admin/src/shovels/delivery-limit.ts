@@ -24,6 +24,11 @@ type HeldMessages = Set<{ readonly message: { readonly failures?: FailedDeliveri
 /** Stores why the shovel must not start again by itself, or that it may. Never rejects. */
 export type Halt = (reason: string | undefined) => Promise<void>;
 
+/** Completes the reason of a halted shovel. */
+export function withRestart(reason: string): string {
+  return `${reason}. Remove the cause, and restart the shovel`;
+}
+
 export function isAtRisk(held: HeldMessages): boolean {
   return held.values().some(({ message }) => message.failures !== undefined);
 }

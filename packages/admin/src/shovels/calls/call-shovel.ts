@@ -126,7 +126,7 @@ export class CallShovel {
         `the stream ${stream} stores ${definition.subject}, and would answer each call: use another subject, or "nats-mode": "events"`,
       );
     if (queue !== undefined) await amqp.ensureQueue(queue, queueArguments);
-    if (queue !== undefined && queueArguments === undefined) amqp.watch({ kind: "queue", name: queue });
+    if (queue !== undefined) amqp.watch({ kind: "queue", name: queue });
     else if (exchange) amqp.watch({ kind: "exchange", name: exchange });
   }
 
