@@ -101,6 +101,11 @@ export class StreamQueues {
         new Promise((resolve) => {
           arrived = resolve;
         }),
+      // Only its retention removes messages, and consumers return none.
+      take: async () => [],
+      putBack: async () => undefined,
+      async *looping() {},
+      removeLooping: async () => false,
       close: () => tail.close(),
     };
   }

@@ -240,8 +240,8 @@ describe("a restricted user", () => {
     await Promise.all([
       subscribing,
       browser.read(1),
-      browser.take?.("own", [1]),
-      browser.removeLooping?.(fake({}), /* isDiscard */ true),
+      browser.take("own", [1]),
+      browser.removeLooping(fake({}), /* isDiscard */ true),
     ]);
     expect(await publish(user)).toBe("denied");
     expect(reached).not.toHaveBeenCalled();
