@@ -11,7 +11,7 @@ export { queueChurn } from "./monitoring/queue-churn.ts";
 export { processResources } from "./monitoring/resources.ts";
 export type { TracedMessage, Tracer } from "./monitoring/tracer.ts";
 export { checkSettingsChange, isPlacementKey } from "./policies/changes.ts";
-export { overruledSettings } from "./policies/effective.ts";
+export { dropHeadLimit, overruledSettings } from "./policies/effective.ts";
 export { allMatches, compilePattern, firstMatch, PatternTooSlow, runInTime } from "./policies/patterns.ts";
 export { QueueTraffic } from "./queue/client/traffic.ts";
 export type { Keep } from "./retention/trim-pace.ts";

@@ -40,8 +40,7 @@ export function inletGuardOf(topology: Topology, name: string): InletGuard | und
 }
 
 /** Returns the settings for the queue or exchange with this word. An inlet takes only a policy with its exact name. */
-export function settingsFor(topology: Topology, word: string): Settings {
-  const settings = topology.settings();
+export function settingsFor(topology: Topology, word: string, settings: Settings = topology.settings()): Settings {
   const name = toName(word);
   if (inletGuardOf(topology, name) === undefined) return settings;
   const namesInlet = ({ pattern }: { readonly pattern: string }): boolean =>
