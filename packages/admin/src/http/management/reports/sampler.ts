@@ -52,9 +52,8 @@ export class Sampler {
   }
 
   #historyOf(name: string): QueueHistory {
-    const watched = this.#watched.get(name) ?? { history: new QueueHistory(), until: 0 };
+    const watched = this.#watched.getOrInsertComputed(name, () => ({ history: new QueueHistory(), until: 0 }));
     watched.until = Date.now() + KEPT_MS;
-    this.#watched.set(name, watched);
     return watched.history;
   }
 

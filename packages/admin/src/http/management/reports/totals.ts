@@ -25,9 +25,9 @@ export class TotalsHistory {
     this.#rounds.add([time, active, dead, this.#count++ % 2]);
     for (const [name, point] of vhosts) {
       this.#names = Object.keys(point);
-      const timeline = this.#vhosts.get(name) ?? new Timeline({ ...DAY, levels: 2, columns: this.#names.length });
-      timeline.add([time, ...Object.values(point)]);
-      this.#vhosts.set(name, timeline);
+      this.#vhosts
+        .getOrInsertComputed(name, () => new Timeline({ ...DAY, levels: 2, columns: this.#names.length }))
+        .add([time, ...Object.values(point)]);
     }
     for (const [name, timeline] of this.#vhosts)
       if (!vhosts.has(name) && (timeline.rows(1)[0]?.[0] ?? 0) < time - DAY.keptMs) this.#vhosts.delete(name);
