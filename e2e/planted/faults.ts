@@ -2,6 +2,7 @@
 import { ACCESS_FAULTS } from "./access.ts";
 import { CLUSTER_FAULTS } from "./clusters.ts";
 import type { Fault, Faults } from "./fault.ts";
+import { NAME_FAULTS } from "./names.ts";
 import { OPERATOR_FAULTS } from "./operators.ts";
 import { RABBITMQ_FAULTS } from "./rabbitmq.ts";
 import { REPAIRED_FAULTS } from "./repairs.ts";
@@ -16,6 +17,7 @@ export const FAULTS: Faults = {
   ...SYNC_FAULTS,
   ...CLUSTER_FAULTS,
   ...OPERATOR_FAULTS,
+  ...NAME_FAULTS,
   ...SHOVEL_FAULTS,
   ...RABBITMQ_FAULTS,
   ...REPAIRED_FAULTS,

@@ -1,6 +1,5 @@
 /** Builds and parses the page's addresses, such as `#/queues/%2F/orders?sort=name`. */
 import { useEffect, useState } from "preact/hooks";
-import { pathOf } from "./api/api.ts";
 
 export interface Route {
   /** The view, the virtual host, and a name. */
@@ -30,7 +29,7 @@ function toRoute(hash: string): Route {
 }
 
 export function linkTo(...parts: readonly string[]): string {
-  return `#/${pathOf(...parts)}`;
+  return `#/${parts.map(encodeURIComponent).join("/")}`;
 }
 
 /** Changes query parameters without adding a history entry. An empty value removes its parameter. */

@@ -38,6 +38,12 @@ export const ROUTES: readonly Route[] = [
   ...SERVICE_BUS_ROUTES,
 ].flatMap(expand);
 
+/**
+ * Browsers and proxies resolve the parts `.` and `..`, even as `%2E`, so a client may write `%FF` before them. No other
+ * name is spelled so, because UTF-8 lacks that byte.
+ */
+const ESCAPE_OF_DOTS = /^%FF(?=\.\.?$)/i;
+
 /** One route for each length that a path with optional parts can have. */
 function expand(route: Route): readonly Route[] {
   const shorter = route.parts.at(-1)?.endsWith("?") ? expand({ ...route, parts: route.parts.slice(0, -1) }) : [];
@@ -74,7 +80,7 @@ export function findRoute(method: string, path: string): { route: Route; params:
   try {
     const params: Record<string, string> = {};
     for (const [at, part] of found.parts.entries())
-      if (part[0] === ":") params[part.slice(1)] = decodeURIComponent(parts[at] ?? "");
+      if (part[0] === ":") params[part.slice(1)] = decodeURIComponent((parts[at] ?? "").replace(ESCAPE_OF_DOTS, ""));
     return { route: found, params };
   } catch {
     throw badRequest("the path is not percent-encoded");
