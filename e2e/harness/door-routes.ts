@@ -72,7 +72,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     PUT,DELETE exchanges/*/*  POST exchanges/*/*/publish
     POST bindings/*/e/*/q/*  DELETE bindings/*/e/*/q/*/*  POST bindings/*/e/*/e/*  DELETE bindings/*/e/*/e/*/*`),
   "the tag policymaker": routes(`
-    GET,PUT,DELETE policies/*/*  GET global-parameters  GET global-parameters/*
+    GET,PUT,DELETE policies/*/*  GET policies/*/*/preview  GET global-parameters  GET global-parameters/*
     GET parameters  GET parameters/*  GET parameters/*/*  GET,PUT,DELETE parameters/*/*/*
     GET mutes  GET mutes/*  PUT,DELETE mutes/*/*/*/*
     GET shovels  GET shovels/*  GET,DELETE shovels/vhost/*/*  DELETE shovels/vhost/*/*/restart
@@ -82,6 +82,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     GET storage  GET status  GET hints  GET servicebus  GET servicebus/*  GET servicebus/*/sessions  GET servicebus/*/match`),
   "the tag administrator": routes(`
     DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
+    GET operator-policies/*/*/preview  POST definitions-preview
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable
     PUT,DELETE vhost-limits/*/*  GET user-limits  GET user-limits/*  PUT,DELETE user-limits/*/*
     POST,DELETE vhosts/*/deletion/protection  PUT,DELETE outlets/*/*

@@ -93,6 +93,13 @@ it("describes the answer of every route that RabbitMQ lacks, and of those that t
   for (const action of ["pause", "resume"]) await check(`PUT shovels/{vhost}/{name}/${action}`, shovel);
   await check("DELETE parameters/{component}/{vhost}/{name}", shovel);
 
+  const policy = { pattern: "^dead$", "apply-to": "queues", definition: { "max-length": 1 } };
+  for (const path of ["policies", "operator-policies"])
+    await check(`GET ${path}/{vhost}/{name}/preview?policy=${encodeURIComponent(JSON.stringify(policy))}`, {
+      name: "p",
+    });
+  await check("POST definitions-preview", {}, { policies: [{ name: "p", ...policy }] });
+
   const lists = [
     "discard-groups",
     "discard-groups/{vhost}",

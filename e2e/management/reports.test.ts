@@ -1,4 +1,6 @@
 // What the management API reports is true, and an action changes only what it names.
+import { once } from "node:events";
+import { request } from "node:http";
 import { ServiceBusAdministrationClient, type ServiceBusClient } from "@azure/service-bus";
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
@@ -140,6 +142,46 @@ it("does not delete an object that differs from the one that was read", async ()
   expect((await http.ask("DELETE", "policies/%2F/p", undefined, { "if-match": tag })).status).toBe(412);
   await put(1);
   expect((await http.ask("DELETE", "policies/%2F/p", undefined, { "if-match": tag })).status).toBe(204);
+});
+
+it("takes a dot in a path for a name", async () => {
+  for (const queue of [".", "contents"]) {
+    await channel.assertQueue(queue);
+    await fill(queue, 1);
+  }
+  // `fetch` would resolve the dot itself.
+  const purge = request(http.url, { method: "DELETE", path: "/api/queues/%2F/./contents", auth: "guest:guest" });
+  (await once(purge.end(), "response"))[0].resume();
+  expect((await http.ask("GET", "queues/%2F/contents")).body.messages, "the queue named contents").toBe(1);
+  expect(await http.get("queues/%2F/%FF.")).toMatchObject({ name: ".", messages: 0 });
+});
+
+it("counts the messages that a purge removes although they have expired behind the first", async () => {
+  await channel.assertQueue("stale");
+  await fill("stale", 1);
+  channel.sendToQueue("stale", Buffer.from("expired"), { expiration: 1 });
+  await channel.waitForConfirms();
+  await expect.poll(() => http.get("queues/%2F/stale/count")).toMatchObject({ messages: 1 });
+  expect(await ready("stale")).toBe(2);
+  expect((await http.ask("DELETE", "queues/%2F/stale/contents")).headers.get("deleted-messages")).toBe("2");
+});
+
+it("previews a policy without storing it, and refuses a pattern that would take too long", async () => {
+  const queue = `${"a".repeat(40)}!`;
+  await channel.assertQueue(queue, { maxLength: 5 });
+  await fill(queue, 3);
+  const preview = (pattern: string) => {
+    const policy = JSON.stringify({ pattern, "apply-to": "queues", definition: { "max-length": 1 } });
+    return http.ask("GET", `policies/%2F/tried/preview?${new URLSearchParams({ policy })}`);
+  };
+  expect((await preview("^a+!$")).body).toMatchObject([
+    { name: queue, messages_ready: 3, before: { max_length: 5 }, after: { policy: "tried", max_length: 1 } },
+  ]);
+  expect(await ready(queue)).toBe(3);
+  expect(await preview("^(a+)+$")).toMatchObject({
+    status: 400,
+    body: { reason: expect.stringContaining("too long") },
+  });
 });
 
 describe("the testers", () => {

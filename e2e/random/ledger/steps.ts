@@ -150,6 +150,10 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
     "POST definitions/$V",
     { policies: [{ name: "p", ...drawPolicy(random, true) }] },
   ]),
+  "POST definitions-preview": bystander([
+    "POST definitions-preview",
+    { policies: [{ vhost: "$V", name: "p", pattern: "", definition: { "max-length": 0 } }] },
+  ]),
   "POST definitions": action(1, (random) => [
     "POST definitions",
     { parameters: [{ component: "shovel", vhost: "$V", name: random.pick(SHOVELS), value: drawShovel(random) }] },

@@ -45,6 +45,15 @@ export function protectsFromDeletion({ vhosts }: Definitions, vhost: string): bo
   return Object(fields.metadata).protected_from_deletion === true;
 }
 
+/** The changes that store the file's policies of a virtual host. */
+export function policyChanges(definitions: Definitions, vhost: string): Extract<SettingsChange, { put: unknown }>[] {
+  return (["policies", "operatorPolicies"] as const).flatMap((part) =>
+    definitions[part].flatMap(({ vhost: own, ...put }) =>
+      own === vhost ? { part, put, acceptsFederationKeys: true } : [],
+    ),
+  );
+}
+
 export function planSettings(
   definitions: Definitions,
   vhost: string,
@@ -52,18 +61,16 @@ export function planSettings(
   settings: Settings,
   merge: Metadata | string,
 ): Step[] {
-  const steps = (["policies", "operatorPolicies"] as const).flatMap((part) =>
-    definitions[part].flatMap(({ vhost: own, ...put }) => {
-      if (own !== vhost) return [];
-      const isPresent = settings[part].some((policy) => isDeepStrictEqual(policy, put));
-      const name = `${part === "policies" ? "policy" : "operator policy"} ${put.name} in vhost ${vhost}`;
-      return {
-        ...toStep(management, name, { part, put, acceptsFederationKeys: true }, { isPresent }),
-        details: `, ${JSON.stringify(put.definition)}`,
-        replaces: settings[part].some((policy) => policy.name === put.name),
-      };
-    }),
-  );
+  const steps = policyChanges(definitions, vhost).map((change) => {
+    const { part, put } = change;
+    const isPresent = settings[part].some((policy) => isDeepStrictEqual(policy, put));
+    const name = `${part === "policies" ? "policy" : "operator policy"} ${put.name} in vhost ${vhost}`;
+    return {
+      ...toStep(management, name, change, { isPresent }),
+      details: `, ${JSON.stringify(put.definition)}`,
+      replaces: settings[part].some((policy) => policy.name === put.name),
+    };
+  });
   const name = `properties of vhost ${vhost}`;
   if (typeof merge === "string") return [...steps, refusedStep(name, merge)];
   const shown = (metadata: Metadata): unknown => [fromMetadata(metadata), fromVhostLimits(metadata)];

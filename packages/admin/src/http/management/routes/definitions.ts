@@ -6,20 +6,32 @@
 import { type Management, RABBITMQ_VERSION } from "@amqp/protocols";
 import * as v from "valibot";
 import { describeOverflow, type Overflow } from "../../../actions/overflow.ts";
+import { previewPolicies } from "../../../actions/policy-preview.ts";
 import { exportEntities } from "../../../definitions/entities.ts";
 import { exportDefinitions, globalParameters, notesOnExport } from "../../../definitions/export.ts";
 import { BadDefinitions, checkDefinitions, type Definitions } from "../../../definitions/format.ts";
-import { countChanges, planImport, runImport, vhostsIn } from "../../../definitions/import.ts";
+import { countChanges, type Plan, phasesOf, planImport, runImport, vhostsIn } from "../../../definitions/import.ts";
 import { isOutlet } from "../../../definitions/outlets.ts";
+import { policyChanges } from "../../../definitions/settings.ts";
 import { exportUsers } from "../../../definitions/users.ts";
 import { oneOf, table } from "../../../input/fields.ts";
 import { NOT_FOR_TOKENS } from "../../../outlets/outlets.ts";
 import { runsShovels } from "../../../shovels/store.ts";
 import { ADMIN } from "../access.ts";
-import { type Answer, badRequest, Failure, forbidden, NO_CONTENT, ok, withOverflows } from "../answer.ts";
+import {
+  type Answer,
+  badRequest,
+  Failure,
+  forbidden,
+  NO_CONTENT,
+  ok,
+  unlessRefused,
+  withOverflows,
+} from "../answer.ts";
 import type { Body } from "../body.ts";
-import { unlessDeleted } from "../reports/reports.ts";
+import { ofEach, unlessDeleted } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
+import * as shown from "../responses.ts";
 import { type RequestTo, type Route, route } from "../route.ts";
 import { SERVICE_BUS_ADMIN } from "./servicebus.ts";
 
@@ -31,6 +43,14 @@ const ExportOptions = v.object({ secrets: v.optional(oneOf("true", "false")) });
 export const DEFINITIONS_ROUTES: readonly Route[] = [
   route("GET definitions/:vhostName?", ADMIN, { options: ExportOptions, run: writeDefinitions }),
   route("POST definitions/:vhostName?", ADMIN, { body: table, carries: "definitions", run: readDefinitions }),
+  route("POST definitions-preview", ADMIN, {
+    summary: "Reports what an import of these definitions would replace, and which queues its policies would concern",
+    returns: shown.ImportPreview,
+    body: table,
+    carries: "definitions",
+    audit: false,
+    run: previewImport,
+  }),
 ];
 
 type Request = RequestTo<":vhostName?">;
@@ -94,39 +114,20 @@ async function writeDefinitions(
 
 /** Imports all items or none. Items without a virtual host get the one in the path. */
 async function readDefinitions(request: Request & { readonly body: Body }, api: Api): Promise<Answer> {
-  const { session, body, audit, vhostName: vhost = "/" } = request;
-  const { auth, log, broker, limits } = api;
-  const definitions = await parse(body, vhost);
-  const denial = definitions.servicebus_entities.length > 0 ? entityDenial(request, api) : undefined;
-  if (denial !== undefined) throw forbidden(`the file has Service Bus entities: ${denial}`);
-  if (auth === "jwt" && definitions.parameters.some(isOutlet)) throw badRequest(NOT_FOR_TOKENS);
+  const { session, audit } = request;
+  const { auth, log } = api;
+  const definitions = await parseAllowed(request, api);
   const root = await session.manage("/");
   const present = await session.virtualHosts();
   const mayCreate = root.settings !== undefined && (auth === "none" || auth === "users");
   // A virtual host must exist before the plan can look into it. An invalid name becomes a problem of the plan.
   const created = mayCreate ? vhostsIn(definitions, /* isLive */ true).filter((name) => !present.includes(name)) : [];
   for (const add of created) await root.changeSettings({ part: "vhosts", add });
-  const manage = async (name: string): Promise<Management | undefined> => {
-    try {
-      return await session.manage(name);
-    } catch (error) {
-      if (error instanceof Failure) return undefined;
-      throw error;
-    }
-  };
   const undo = async (error: unknown): Promise<never> => {
     for (const remove of created) await root.changeSettings({ part: "vhosts", remove });
     throw error;
   };
-  const plan = await planImport(
-    definitions,
-    manage,
-    /* createsVhosts */ false,
-    broker.users,
-    limits,
-    runsShovels(auth),
-    broker.serviceBus?.explorer.definitions,
-  ).catch(undo);
+  const plan = await planFor(definitions, request, api).catch(undo);
   if (plan.problems.length > 0) await undo(badRequest(`nothing was imported: ${plan.problems.join("; ")}`));
   for (const name of created) audit({ audit: "import", object: `vhost ${name}` });
   const overflows: Overflow[] = [];
@@ -149,9 +150,54 @@ async function readDefinitions(request: Request & { readonly body: Body }, api: 
   return withOverflows(overflows, { ...NO_CONTENT, headers });
 }
 
+/** A virtual host that the import would create has nothing to replace, so the plan's problems are left out. */
+async function previewImport(request: Request & { readonly body: Body }, api: Api): Promise<Answer> {
+  const definitions = await parseAllowed(request, api);
+  const steps = phasesOf(await planFor(definitions, request, api)).flat();
+  const replaced = steps.filter(({ state, replaces }) => state === "new" && replaces).map(({ name }) => name);
+  const queues = await ofEach(request.session, undefined, async (management, vhost) => {
+    const changes = management.settings === undefined ? [] : policyChanges(definitions, vhost);
+    if (changes.length === 0) return [];
+    return unlessRefused(await previewPolicies(management, changes)).map((queue) => ({ vhost, ...queue }));
+  });
+  return ok({ replaced, queues } satisfies shown.ImportPreview);
+}
+
+/** @throws Failure */
+async function parseAllowed(request: Request & { readonly body: Body }, api: Api): Promise<Definitions> {
+  const definitions = await parse(request.body, request.vhostName ?? "/");
+  const denial = definitions.servicebus_entities.length > 0 ? entityDenial(request, api) : undefined;
+  if (denial !== undefined) throw forbidden(`the file has Service Bus entities: ${denial}`);
+  if (api.auth === "jwt" && definitions.parameters.some(isOutlet)) throw badRequest(NOT_FOR_TOKENS);
+  return definitions;
+}
+
+function planFor(definitions: Definitions, { session }: Request, { auth, broker, limits }: Api): Promise<Plan> {
+  const manage = async (name: string): Promise<Management | undefined> => {
+    try {
+      return await session.manage(name);
+    } catch (error) {
+      if (error instanceof Failure) return undefined;
+      throw error;
+    }
+  };
+  return planImport(
+    definitions,
+    manage,
+    /* createsVhosts */ false,
+    broker.users,
+    limits,
+    runsShovels(auth),
+    broker.serviceBus?.explorer.definitions,
+  );
+}
+
+/** A header holds only ASCII, so other characters are escaped as in JSON. */
 function toHeader(name: string, notes: readonly string[]): Readonly<Record<string, string>> {
-  const text = notes.join("; ").replace(/[^ -~]/g, "?");
-  return notes.length === 0 ? {} : { [name]: text.slice(0, MAX_NOTES_CHARS) };
+  if (notes.length === 0) return {};
+  const text = notes.join("; ").replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  const more = ` ... (${notes.length} notes in all)`;
+  return { [name]: text.length > MAX_NOTES_CHARS ? text.slice(0, MAX_NOTES_CHARS - more.length) + more : text };
 }
 
 /** Says why this request may not read or create Service Bus entities. */
