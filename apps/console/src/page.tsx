@@ -11,6 +11,7 @@ import { currentLogin, onLoginChange, wasRefused } from "./api/login.ts";
 import { resumeSession, signOn } from "./api/session.ts";
 import type { SignOnClient } from "./api/sign-on.ts";
 import { Trouble } from "./components/table.tsx";
+import { hasEntries } from "./dialogs/open-dialog.tsx";
 import { Frame } from "./frame.tsx";
 
 interface Auth {
@@ -22,9 +23,9 @@ const failedSignOn = (failure: Error): string => `The single sign-on has failed.
 let signOnError = await resumeSession().then(() => undefined, failedSignOn);
 
 function renderPage(): void {
-  const isLoggedIn = currentLogin() !== undefined;
-  if (isLoggedIn) signOnError = undefined;
-  render(isLoggedIn ? <Frame /> : <Login />, document.body);
+  const login = currentLogin();
+  if (login !== undefined) signOnError = undefined;
+  render(login === undefined ? <Login /> : <Frame user={login.user} />, document.body);
 }
 
 function Login(): JSX.Element {
@@ -53,7 +54,9 @@ function Login(): JSX.Element {
           <button
             key={client.id}
             type="button"
-            onClick={() => void signOn(client).catch((failure) => setError(failedSignOn(failure)))}
+            onClick={() =>
+              void signOn(client, { keepsPage: hasEntries() }).catch((failure) => setError(failedSignOn(failure)))
+            }
           >
             {clients.length === 1 ? "Single sign-on" : `Single sign-on: ${client.label}`}
           </button>
@@ -76,6 +79,7 @@ function Login(): JSX.Element {
         {wasRefused() && error === undefined && (
           <p role="status">Your login has expired, or its password or tags have changed. Log in again.</p>
         )}
+        {hasEntries() && <p>Entries that were not submitted return when their user logs in again in this tab.</p>}
         <Trouble error={error} />
         {auth !== undefined && hasPasswords && (
           <p>

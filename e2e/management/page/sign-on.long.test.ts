@@ -149,6 +149,22 @@ describe.skipIf(withoutBrowser)("single sign-on", () => {
     expect(await page.evaluate("sessionStorage.length")).toBe(0);
   });
 
+  it("a form keeps its entries while its user signs on again", async () => {
+    const { url, context } = await start("management.login_session_timeout = 10");
+    const page = await open(context, `${url}/#/vhosts`);
+    await signOn(page);
+    await click(page, "New virtual host");
+    await page.getByLabel("Name").fill("typed");
+    await context.clock.fastForward("11:00");
+    await showsForm(page);
+    page.on("dialog", (question) => void question.accept());
+    // The provider still knows the user, and asks nothing.
+    await click(page, "Single sign-on");
+    await page.getByText("Logged in as ada").waitFor();
+    expect(await page.getByRole("dialog").count()).toBe(1);
+    expect(await page.getByLabel("Name").inputValue()).toBe("typed");
+  });
+
   it("one tab renews for all, also after the first has closed, and none sends the client's secret", async () => {
     const { url, context } = await start("", "hunter2");
     const forms: string[] = [];

@@ -8,7 +8,7 @@ import type { ProviderSession } from "./sign-on.ts";
 export type * from "../../../../packages/admin/src/http/management/responses.ts";
 
 /** The login is missing, wrong or expired. */
-class NotLoggedIn extends Error {}
+export class NotLoggedIn extends Error {}
 
 /** The gateway cannot be reached, or cannot answer now, as a rule because NATS is unavailable. */
 export class Unavailable extends Error {}
@@ -26,6 +26,11 @@ const ERRORS: Readonly<Record<number, ErrorConstructor | typeof NotFound>> = {
   503: Unavailable,
 };
 
+interface Identity {
+  readonly name: string;
+  readonly login_session_timeout?: number;
+}
+
 /** Logs in to the management API. Without a user, the password may be a token. @throws Error that says why not */
 export async function logIn(user: string, password: string, session?: ProviderSession): Promise<void> {
   if (user.includes(":")) throw new Error("A user whose name has a colon cannot log in over HTTP.");
@@ -34,8 +39,9 @@ export async function logIn(user: string, password: string, session?: ProviderSe
   const credential = isToken ? password : btoa(String.fromCharCode(...octets));
   try {
     const response = await request("whoami", {}, undefined, credential);
-    const { login_session_timeout: minutes } = (await response.json()) as { readonly login_session_timeout?: number };
+    const { name, login_session_timeout: minutes } = (await response.json()) as Identity;
     startLogin({
+      user: name,
       credential,
       ...(session && { session }),
       ...(minutes !== undefined && { endsAt: Date.now() + minutes * 60_000 }),
@@ -55,9 +61,6 @@ async function request(
   accept: string = "application/json",
   credential: string | undefined = currentLogin()?.credential,
 ): Promise<Response> {
-  // A browser would resolve these parts, and so send the request to another queue or virtual host.
-  if (/\/\.\.?(\/|$)/.test(path.replace(/\?.*/s, "")))
-    throw new Error("A browser cannot address the names . and ..: use the command line.");
   const unanswered = (): Unavailable => {
     const doubt = init.method === undefined ? "" : " It may have made the change: check before you repeat it.";
     return new Unavailable(`The gateway is not responding.${doubt}`);
@@ -173,7 +176,7 @@ export async function getWithProgress<Item, Step>(
   throw new Error("The connection to the gateway was interrupted.");
 }
 
-/** A path of names, each encoded as one part. */
+/** A path of names, each encoded as one part. A browser would resolve `.` and `..`, so they get the API's escape. */
 export function pathOf(...parts: readonly string[]): string {
-  return parts.map(encodeURIComponent).join("/");
+  return parts.map((part) => encodeURIComponent(part).replace(/^\.\.?$/, "%FF$&")).join("/");
 }

@@ -6,6 +6,8 @@
 import type { ProviderSession } from "./sign-on.ts";
 
 export interface Login {
+  /** The name by which the gateway knows the user. */
+  readonly user: string;
   /** A token, or `user:password` in base64. */
   readonly credential: string;
   /** Present after a single sign-on. */
@@ -36,9 +38,10 @@ const TIMEOUT_POLL_MS = 1_000;
 const tabs: BroadcastChannel = new BroadcastChannel(STORAGE_KEY);
 const listeners: Set<() => void> = new Set();
 let login: SharedLogin | undefined = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null") ?? undefined;
-/** A tab takes another one's login only until it has had one. */
+/** A tab takes another one's login only until it has had one, or after {@link awaitLogin}. */
 let acceptsOffers = false;
 let isRefused = false;
+let asking: ReturnType<typeof setInterval> | undefined;
 
 export function currentLogin(): Login | undefined {
   return login;
@@ -70,6 +73,12 @@ export function shareLogin(): void {
   tell({ asks: true });
 }
 
+/** Takes the login that another tab is about to get. */
+export function awaitLogin(): void {
+  acceptsOffers = true;
+  asking ??= setInterval(() => tell({ asks: true }), TIMEOUT_POLL_MS);
+}
+
 export function startLogin(next: Login): void {
   const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
   const marker = localStorage.getItem(STORAGE_KEY) ?? id;
@@ -78,7 +87,7 @@ export function startLogin(next: Login): void {
 }
 
 /** Replaces `previous` in the tabs that have it. Does nothing if that login has ended meanwhile. */
-export function renewLogin(previous: Login, next: Login): void {
+export function renewLogin(previous: Login, next: Omit<Login, "user">): void {
   if (login !== previous) return;
   const renewed = { ...login, ...next, renewals: login.renewals + 1 };
   tell({ offers: renewed });
@@ -114,6 +123,8 @@ function store(next: SharedLogin | undefined, { refused = false } = {}): void {
   isRefused = refused;
   login = next;
   acceptsOffers = false;
+  clearInterval(asking);
+  asking = undefined;
   if (next === undefined) sessionStorage.removeItem(STORAGE_KEY);
   else sessionStorage.setItem(STORAGE_KEY, JSON.stringify(next));
   for (const listener of listeners) listener();

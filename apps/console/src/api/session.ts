@@ -2,7 +2,7 @@
  * The session at an OpenID provider: its start, the return from the provider, the renewal of its token, and its end.
  */
 import { logIn } from "./api.ts";
-import { currentLogin, endLogins, onLoginChange, renewLogin, shareLogin } from "./login.ts";
+import { awaitLogin, currentLogin, endLogins, onLoginChange, renewLogin, shareLogin } from "./login.ts";
 import type { SignOnClient } from "./sign-on.ts";
 
 /** Holds the chosen client while the tab is at the provider. */
@@ -15,10 +15,17 @@ const RETRY_DELAY_MS = 5_000;
 const loadFlow = (): Promise<typeof import("./sign-on.ts")> => import("./sign-on.js");
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, Math.min(ms, MAX_TIMER_MS)));
 
-/** Leaves the page for the provider's. */
-export async function signOn(client: SignOnClient): Promise<void> {
+/** Leaves the page for the provider's. With `keepsPage`, a new tab does that, and this one then takes its login. */
+export async function signOn(client: SignOnClient, { keepsPage }: { readonly keepsPage: boolean }): Promise<void> {
   sessionStorage.setItem(CLIENT_STORAGE_KEY, JSON.stringify(client));
-  location.assign(await (await loadFlow()).signOnUrl(client, location.hash));
+  // A browser opens a tab only during the click. The tab gets a copy of the session's storage.
+  const tab = keepsPage ? window.open() : window;
+  if (tab === null) throw new Error("Allow this page to open a tab, so that it can keep your entries.");
+  if (keepsPage) {
+    sessionStorage.removeItem(CLIENT_STORAGE_KEY);
+    awaitLogin();
+  }
+  tab.location.assign(await (await loadFlow()).signOnUrl(client, location.hash));
 }
 
 /** Called when the page loads. @throws Error if the provider or the gateway has refused the user */

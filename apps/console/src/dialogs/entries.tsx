@@ -47,12 +47,17 @@ export function Entries({
     })),
   );
   useLayoutEffect(() => onChange?.(entries), [entries]);
+  // Adding or removing an entry changes the form as typing does.
+  const setRows = (rows: readonly Entry[]): void => {
+    setEntries(rows);
+    fieldset.current?.dispatchEvent(new Event("input", { bubbles: true }));
+  };
   const add = (name: string, known?: Key): void => {
     const text = known?.choices !== undefined || known?.type === "boolean" ? known.example : "";
-    setEntries([...entries, { name, type: known?.type ?? "text", text, id: ++lastId, known, isNew: true }]);
+    setRows([...entries, { name, type: known?.type ?? "text", text, id: ++lastId, known, isNew: true }]);
   };
   const remove = (entry: Entry): void => {
-    setEntries(entries.filter((each) => each !== entry));
+    setRows(entries.filter((each) => each !== entry));
     fieldset.current?.focus();
   };
   const offered = Object.entries(keys).filter(

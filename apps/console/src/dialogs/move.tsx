@@ -4,10 +4,10 @@ import { useState } from "preact/hooks";
 import { get, type MoveProgress as Progress, postWithProgress, type SelectionCount } from "../api/api.ts";
 import { isPermitted, type Need, useCapabilities } from "../api/capabilities.ts";
 import { count, messages } from "../words.ts";
-import type { Running } from "./action.tsx";
 import type { Stake } from "./at-stake.ts";
 import { Confirm } from "./confirm.tsx";
 import { Field, type Form, Variant } from "./fields.tsx";
+import type { Running } from "./open-dialog.tsx";
 
 /** A queue or a Service Bus entity. */
 export interface Source {
