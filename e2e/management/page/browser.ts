@@ -81,6 +81,12 @@ export async function act(
   return (await page.locator(".notice span:not(:has(a)), dialog[open] [role=alert]").textContent()) ?? "";
 }
 
+/** What the open dialog says is at stake, once it has counted for its present entries. */
+export async function stakeOf(page: Page): Promise<string> {
+  await page.locator("dialog[open] [type=submit]:enabled").waitFor();
+  return (await page.locator("dialog[open] .stake").textContent()) ?? "";
+}
+
 /** Closes the open dialog, and discards what was typed into it. */
 export async function cancel(page: Page): Promise<void> {
   await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();

@@ -82,7 +82,7 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
         "New operator policy",
         { Pattern: "^graves$", "+Message TTL": "9000" },
         "policy",
-        "10 messages will expire",
+        "from now on will expire after 9 s in: graves",
       ],
       ["admin", "Delete the user app", {}, "app", "close 1 connection", /9 messages.*: private/, "would stop: relay"],
       ["admin", "Delete the access of app to /", {}, "app to /", "close 1 connection", "would stop: relay"],
@@ -144,10 +144,11 @@ describe.skipIf(withoutBrowser !== undefined)("a confirmation", () => {
       const page = await site.open("definitions");
       await click(page, "Import");
       const policies = [{ vhost: "/", name: "strong", pattern: "^graves$", definition: { "max-length": 1 } }];
-      const buffer = Buffer.from(JSON.stringify({ policies, users: [{ name: "app" }, { name: "other" }] }));
+      const users = ["app", "other"].map((name) => ({ name, password: "changed", tags: [] }));
+      const buffer = Buffer.from(JSON.stringify({ policies, users }));
       await page.getByLabel("File").setInputFiles({ name: "d.json", mimeType: "application/json", buffer });
       // The imported policy has the priority 0, so the stored one with a limit of 4 takes over.
-      await expect.poll(textOf(page)).toMatch(/replace up to 2 items.*users: app\..*up to 6 messages of: graves/);
+      await expect.poll(textOf(page)).toMatch(/replace 2 items.*strong.*user app\..*up to 6 messages of: graves/);
       await site.http.ask("POST", "definitions", { policies });
       await expect.poll(async () => (await site.channel.checkQueue("graves")).messageCount).toBe(4);
     });

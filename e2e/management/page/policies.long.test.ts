@@ -1,6 +1,6 @@
 // In a real browser, the dialog of a policy foresees the losses that the gateway then causes.
 import { describe, expect, it } from "vitest";
-import { act, type Fields, withoutBrowser } from "./browser.ts";
+import { act, type Fields, stakeOf, withoutBrowser } from "./browser.ts";
 import { numbered, usePageSite } from "./site.ts";
 
 interface Case {
@@ -31,9 +31,7 @@ describe.skipIf(withoutBrowser !== undefined)("the dialog of a policy", () => {
     const page = await site.open("policies/%2F");
     let stake = "";
     const result = await act(page, "New policy", { Name: "z", Pattern: "^q$", ...fields }, async () => {
-      // A count begins only after the previous one is shown.
-      for (let counts = 0; counts < 2; counts++) await page.waitForRequest("**/api/queues/*");
-      stake = (await page.locator(".stake").textContent()) ?? "";
+      stake = await stakeOf(page);
     });
     return [stake, result];
   }
@@ -70,7 +68,7 @@ describe.skipIf(withoutBrowser !== undefined)("the dialog of a policy", () => {
       fields: { "+Max age": "1D" },
     });
     expect(await site.http.get("queues/%2F/q")).toMatchObject({ policy: "z" });
-    expect(stake).toContain("older than 1D will be deleted from: q.");
+    expect(stake).toContain("older than 24 h will be deleted from: q.");
   });
 
   const REFUSES = { overflow: "reject-publish" };
@@ -101,8 +99,7 @@ describe.skipIf(withoutBrowser !== undefined)("the dialog of a policy", () => {
     await act(page, button, fields, async () => {
       const file = { name: "file.json", mimeType: "application/json", buffer: Buffer.from(JSON.stringify(IMPORTED)) };
       if (button === "Import") await page.locator("dialog [type=file]").setInputFiles(file);
-      for (let counts = 0; counts < 2; counts++) await page.waitForRequest(/api\/queues/);
-      stake = (await page.locator(".stake").textContent()) ?? "";
+      stake = await stakeOf(page);
     });
     await expect.poll(async () => (await channel.checkQueue("both")).messageCount).toBe(10 - lost);
     expect(Number(/up to (\d+) messages of: both/.exec(stake)?.[1] ?? 0), stake).toBe(lost);

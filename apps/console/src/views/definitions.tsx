@@ -13,6 +13,7 @@ import { download } from "../download.ts";
 
 export function Definitions(): JSX.Element {
   const [outcome, setOutcome] = useState<{ readonly error?: string; readonly result?: string }>({});
+  const { tags, read_only: isReadOnly } = useCapabilities();
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const form = new Form(event.currentTarget as HTMLFormElement);
@@ -29,12 +30,14 @@ export function Definitions(): JSX.Element {
         A definitions file contains the exchanges, queues, bindings, policies, shovels and users in RabbitMQ's format,
         and the Service Bus entities. It contains no messages.
       </p>
-      <form class="tools" onSubmit={submit}>
-        <button type="submit">Export</button>
-        {!useCapabilities().read_only && (
-          <Check name="secrets" label="Include secrets, such as the shovels' passwords" />
-        )}
-      </form>
+      {tags.includes("administrator") ? (
+        <form class="tools" onSubmit={submit}>
+          <button type="submit">Export</button>
+          {!isReadOnly && <Check name="secrets" label="Include secrets, such as the shovels' passwords" />}
+        </form>
+      ) : (
+        <p>Exporting and importing need the tag administrator.</p>
+      )}
       <p role="status">{outcome.result}</p>
       <Trouble error={outcome.error} />
       <Confirm
@@ -69,5 +72,6 @@ async function importFile(file: Blob): Promise<string> {
 }
 
 function notesIn({ headers }: Response, name: string): string {
-  return headers.has(name) ? ` Notes: ${headers.get(name)}` : "";
+  const notes = headers.get(name)?.replace(/\\u([\da-f]{4})/g, (_, code) => String.fromCharCode(Number(`0x${code}`)));
+  return notes === undefined ? "" : ` Notes: ${notes}`;
 }

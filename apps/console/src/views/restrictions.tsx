@@ -80,7 +80,10 @@ function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Lim
       name={title}
       heading={limit === undefined ? "Limit" : "Edit"}
       what={limit === undefined ? `a ${owner.toLowerCase()}` : `${limit.name} of ${limit.owner}`}
-      stake={(form) => limitStake(kind, form.text("owner"), form.text("name"))}
+      stake={async (form) => [
+        ...(await limitStake(kind, form.text("owner"), form.text("name"))),
+        "A lower limit closes or deletes nothing. It only refuses further ones.",
+      ]}
       verb="Save"
       tag="administrator"
       run={async (form) => {

@@ -105,6 +105,12 @@ const EVENTS_TO_NATS: Kind = {
 const isOptional = (key: string, kind: Kind): boolean =>
   key.endsWith("-queue") || (key.endsWith("-exchange") && (kind === EVENTS_FROM_NATS || kind === EVENTS_TO_NATS));
 
+function readDefinition(form: Form, kind: Kind): Value {
+  return Object.fromEntries(
+    Object.entries(form.object("definition")).filter(([key, each]) => each !== "" || !isOptional(key, kind)),
+  );
+}
+
 function kindOf(value: Value): Kind {
   if (value["nats-mode"] === "events") return value["src-protocol"] === "nats" ? EVENTS_FROM_NATS : EVENTS_TO_NATS;
   if (value["src-protocol"] === "nats") return CALLS_FROM_NATS;
@@ -234,10 +240,7 @@ function End({ shovel, end }: { readonly shovel: Shovel; readonly end: "src" | "
 
 function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: string }): JSX.Element {
   const local = `amqp:///${encodeURIComponent(vhost)}`;
-  const read = (form: Form): Value =>
-    Object.fromEntries(
-      Object.entries(form.object("definition")).filter(([key, each]) => each !== "" || !isOptional(key, kind)),
-    );
+  const read = (form: Form): Value => readDefinition(form, kind);
   return (
     <Confirm
       label={kind.label}
@@ -263,18 +266,19 @@ function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: strin
 
 function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: StoredShovel }): JSX.Element {
   const title = `Edit the shovel ${name}`;
-  const { tag, keys } = kindOf(value);
+  const kind = kindOf(value);
+  const { tag, keys } = kind;
   return (
     <Confirm
       label="Edit"
       name={title}
       heading="Edit"
       what={`the shovel ${name}`}
-      stake={async (form) => shovelStake(vhost, name, value, form.object("definition"))}
+      stake={async (form) => shovelStake(vhost, name, value, readDefinition(form, kind))}
       verb="Save"
       tag={tag}
       run={async (form) => {
-        await save<StoredShovel>(parameterPath(vhost, name), { value: form.object("definition") }, (present) =>
+        await save<StoredShovel>(parameterPath(vhost, name), { value: readDefinition(form, kind) }, (present) =>
           checkUnchanged(`shovel ${name}`, value, present?.value),
         );
         return `Saved the shovel ${name}.`;

@@ -2,7 +2,7 @@
 import { type Connection, get, pathOf } from "../../api/api.ts";
 import { plural } from "../../words.ts";
 import type { Stake } from "../at-stake.ts";
-import { describeCount, heldIn, naming, queuesIn, shovelsWith } from "./shared.ts";
+import { countsOf, describeCount, heldIn, naming, queuesIn, shovelsWith } from "./shared.ts";
 
 const CONNECTIONS = "connections?columns=id,vhost,user,channels,messages_unacknowledged";
 
@@ -14,10 +14,11 @@ async function connectionsOf(user: string, vhost: string | undefined): Promise<r
 async function closing(connections: readonly Connection[], vhost: string | undefined): Promise<Stake> {
   const ids = new Set<unknown>(connections.map(({ id }) => id));
   const exclusive = (await queuesIn(vhost)).filter(({ owner_pid_details: owner }) => ids.has(owner?.name));
+  const held = heldIn(await countsOf(exclusive, vhost));
   const unacked = connections.reduce((sum, each) => sum + each.messages_unacknowledged, 0);
   return [
     `At present, this would close ${plural(connections.length, "connection")} with ${plural(unacked, "unacknowledged message")}.`,
-    naming(`It would delete ${describeCount(heldIn(exclusive))} with these exclusive queues`, exclusive),
+    naming(`It would delete ${describeCount(held)} with these exclusive queues`, exclusive),
   ];
 }
 

@@ -1,19 +1,39 @@
 /** The lists and sentences that the stakes of several kinds of object have in common. */
 import { get, pathOf, type Queue } from "../../api/api.ts";
-import { getVisible } from "../../api/changes.ts";
+import { find, getVisible } from "../../api/changes.ts";
 import { listOf, messages } from "../../words.ts";
 import type { Line } from "../at-stake.ts";
 
-const QUEUE_FIELDS =
-  "vhost,name,type,consumers,messages_ready,messages_unacknowledged,arguments,policy,operator_policy,effective_policy_definition,owner_pid_details";
+const DECLARED = ["vhost", "name", "type", "arguments", "effective_policy_definition", "owner_pid_details"] as const;
+const COUNTED = ["messages_ready", "messages_unacknowledged"] as const;
 
-/** The queues of one virtual host, or of all. */
-export function queuesIn(vhost?: string): Promise<readonly Queue[]> {
-  return get(`${vhost === undefined ? "queues" : pathOf("queues", vhost)}?columns=${QUEUE_FIELDS}`);
+export type DeclaredQueue = Pick<Queue, (typeof DECLARED)[number]>;
+type Counts = Pick<Queue, (typeof COUNTED)[number]>;
+
+/** More queues than this are counted faster as a list. */
+const MAX_SINGLY_COUNTED_QUEUES = 10;
+
+function list<Item>(vhost: string | undefined, columns: readonly string[]): Promise<readonly Item[]> {
+  return get(`${vhost === undefined ? "queues" : pathOf("queues", vhost)}?columns=${columns.join()}`);
+}
+
+/** The queues of one virtual host, or of all. The gateway answers at once, because it need not count them. */
+export function queuesIn(vhost?: string): Promise<readonly DeclaredQueue[]> {
+  return list(vhost, DECLARED);
+}
+
+/** The counts of these queues of one virtual host, or of all. */
+export async function countsOf(queues: readonly DeclaredQueue[], vhost?: string): Promise<readonly Counts[]> {
+  const pathTo = (queue: DeclaredQueue): string => pathOf("queues", queue.vhost, queue.name);
+  if (queues.length <= MAX_SINGLY_COUNTED_QUEUES)
+    return (await Promise.all(queues.map((queue) => find<Counts>(pathTo(queue))))).flatMap((each) => each ?? []);
+  const wanted = new Set(queues.map(pathTo));
+  const all = await list<DeclaredQueue & Counts>(vhost, ["vhost", "name", ...COUNTED]);
+  return all.filter((queue) => wanted.has(pathTo(queue)));
 }
 
 /** Null if a queue could not be counted. */
-export function heldIn(queues: readonly Queue[]): number | null {
+export function heldIn(queues: readonly Counts[]): number | null {
   if (queues.some(({ messages_ready: ready }) => ready === null)) return null;
   return queues.reduce((sum, queue) => sum + (queue.messages_ready ?? 0) + queue.messages_unacknowledged, 0);
 }
@@ -22,8 +42,10 @@ export function describeCount(total: number | null): string {
   return total === null ? "an unknown number of messages" : messages(total);
 }
 
+/** For an action that takes whatever the object holds when the gateway performs it. */
 export function wouldDelete(total: number | null, isComplete: boolean = true): string {
-  return `At present, this would delete ${isComplete || total === null ? "" : "at least "}${describeCount(total)}.`;
+  const counted = `${isComplete || total === null ? "" : "at least "}${describeCount(total)}`;
+  return `At present, this would delete ${counted}. Messages that arrive after this count are deleted too.`;
 }
 
 /** A sentence that ends with the names of the objects, if there are any. */

@@ -15,9 +15,15 @@ interface ShovelState {
 
 const localSourceOf = (value: Value): string | undefined => parseLocalUri([value["src-uri"]].flat()[0])?.vhost;
 
-/** Says how many messages a shovel would take from a queue of this broker. */
+/** The source's virtual host here, or else its URI without the login and the options. */
+const brokerOf = (value: Value): string =>
+  localSourceOf(value) ?? String(value["src-uri"]).replace(/(?<=\/\/)[^/]*@|\?.*/g, "");
+
+/** Says how many messages a shovel would take from its source queue. */
 export async function sourceLine(value: Value): Promise<string | undefined> {
   const [vhost, name] = [localSourceOf(value), value["src-queue"]];
+  if (vhost === undefined && value["src-uri"] && name)
+    return `The source queue ${name} is on another broker, so its messages are not counted.`;
   const queue = vhost !== undefined && name ? await find<Queue>(pathOf("queues", vhost, String(name))) : undefined;
   return queue && `The source queue ${queue.name} has ${describeCount(queue.messages_ready)} ready.`;
 }
@@ -27,7 +33,7 @@ export async function shovelStake(vhost: string, name: string, value: Value, nex
   const { pending, own_queue: own } = await get<ShovelState>(pathOf("shovels", "vhost", vhost, name));
   const keepsQueue =
     next !== undefined && next["src-queue"] === undefined && localSourceOf(next) === localSourceOf(value);
-  const leavesQueue = next?.["src-queue"] !== value["src-queue"] || localSourceOf(next ?? {}) !== localSourceOf(value);
+  const leavesQueue = next?.["src-queue"] !== value["src-queue"] || brokerOf(next ?? {}) !== brokerOf(value);
   const backlog = (): Line =>
     own &&
     (keepsQueue

@@ -11,9 +11,9 @@ import {
   type Queue,
 } from "../../api/api.ts";
 import { getVisible } from "../../api/changes.ts";
-import { plural } from "../../words.ts";
+import { messages, plural } from "../../words.ts";
 import type { Stake } from "../at-stake.ts";
-import { heldIn, naming, queuesIn, shovelsWith, wouldDelete } from "./shared.ts";
+import { countsOf, type DeclaredQueue, heldIn, naming, queuesIn, shovelsWith, wouldDelete } from "./shared.ts";
 
 const NONE_DELAYED = { messages: 0, complete: true };
 
@@ -22,13 +22,20 @@ function delayedFor(path: string): Promise<Pick<Delayed, "messages" | "complete"
   return get<Delayed>(`${path}/delayed`).catch(() => ({ messages: 0, complete: false }));
 }
 
-function settingOf({ arguments: args, effective_policy_definition: policy }: Queue, key: string): unknown {
+function settingOf({ arguments: args, effective_policy_definition: policy }: DeclaredQueue, key: string): unknown {
   return args[`x-${key}`] ?? policy[key];
 }
 
-export async function purgeStake(path: string): Promise<Stake> {
-  const { messages_ready: ready, messages_unacknowledged: held } = await get<Queue>(path);
-  return [wouldDelete(ready), held > 0 && `Consumers keep ${plural(held, "unacknowledged message")}.`];
+/** `mayDelay` is as for {@link queueStake}. */
+export async function purgeStake(path: string, mayDelay: boolean): Promise<Stake> {
+  const { type, messages_ready: ready, messages_unacknowledged: held } = await get<Queue>(path);
+  const { messages: delayed, complete } = mayDelay && type === "quorum" ? await delayedFor(path) : NONE_DELAYED;
+  return [
+    wouldDelete(ready),
+    held > 0 && `Consumers keep ${plural(held, "unacknowledged message")}.`,
+    delayed > 0 &&
+      `It would leave ${complete ? "" : "at least "}${messages(delayed)} waiting for a retry or a delivery time.`,
+  ];
 }
 
 /** `mayDelay`: the broker has the profile in which a quorum queue delays its retries. */
@@ -128,7 +135,7 @@ export async function vhostStake(vhost: string): Promise<Stake> {
     (sum, each) => sum + (each.messages_ready ?? 0) + (each.messages_unacknowledged ?? 0),
     0,
   );
-  const held = heldIn(queues);
+  const held = heldIn(await countsOf(queues, vhost));
   const delaying = exchanges.filter(({ type }) => type === "x-delayed-message");
   const quorum = queues.filter(({ type }) => type === "quorum");
   return [
