@@ -1,15 +1,16 @@
 // Backup and restore of a deployment. BACKUP_TEST_MIB=1024 moves a gibibyte.
 import { createHash, randomBytes } from "node:crypto";
-import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { cpSync, existsSync, readFileSync, rmSync, truncateSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { ServiceBusAdministrationClient, ServiceBusClient } from "@azure/service-bus";
 import amqp from "amqplib";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
+import { startProxy } from "../harness/faults/proxy.ts";
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
-import { type Ran, runCommand } from "../harness/gateways/command.ts";
+import { type Ran, runCommand, start } from "../harness/gateways/command.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { startNats } from "../harness/nats/server.ts";
@@ -162,8 +163,8 @@ it.for([{}, { AMQP_STREAM_PER_VHOST: "1" }])("a restore brings no discarded mess
     const sequences = [...out.matchAll(/"sequence": ?(\d+)/g)].map(([, each]) => each).filter((_, at) => at % 5 === 4);
     expect(await run("queue", "discard", type, "--sequence", sequences.join(), ...place)).toMatchObject({ code: 0 });
   }
-  // A classic queue stores its checkpoint in the background.
-  await sleep(1_500);
+  // A classic queue stores its checkpoint in the background, and a count waits for that.
+  expect((await channel.checkQueue("classic")).messageCount).toBe(80);
   expect(await run("backup", saved, "--data-dir", source.dataDir)).toMatchObject(DONE);
   await source.stop();
   expect(await run("restore", saved, "--data-dir", dataDir)).toMatchObject(DONE);
@@ -201,6 +202,24 @@ it("restores the users of a killed gateway", async () => {
   await (await amqp.connect(`amqp://reader:secret@127.0.0.1:${restored.port}`)).close();
   await expect(amqp.connect(`amqp://reader:wrong@127.0.0.1:${restored.port}`)).rejects.toThrow("403");
   await restored.stop();
+});
+
+it("a backup whose terminal is closed removes its folder", async () => {
+  const gateway = await bootGateway();
+  const url = new URL(gateway.natsUrl);
+  // The command's requests pass through this process, so it cannot finish before the signal is sent.
+  const proxy = await startProxy(url.hostname, Number(url.port));
+  onTestFinished(() => proxy.close());
+  url.port = `${proxy.port}`;
+  const parent = temporaryFolder("backup");
+  const watcher = watch(parent);
+  onTestFinished(() => watcher.close());
+  const command = start(["backup", join(parent, "saved"), "--nats-url", url.href]);
+  await Promise.race([once(watcher, "change"), command.end]);
+  command.kill("SIGHUP");
+  expect(await command.end).toMatchObject(refused("interrupted by SIGHUP"));
+  expect(existsSync(join(parent, "saved"))).toBe(false);
+  await gateway.stop();
 });
 
 it("refuses the folder of a killed backup as interrupted", async () => {
