@@ -168,10 +168,10 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
   it("edits an entity again after a change of the tier, whose size limit the entity follows", async () => {
     const dataDir = temporaryFolder("tier");
     const limits: string[] = [];
-    for (const [at, tier] of ["premium", "standard", "premium"].entries()) {
+    for (const [at, tier] of ["", "standard", ""].entries()) {
       const login = `admin:${PASSWORD}`;
-      const args = ["--servicebus", "--servicebus-tier", tier, "--management-port", "0", "--user", login];
-      const gateway = await bootGateway({ dataDir, args });
+      const args = ["--servicebus", "--management-port", "0", "--user", login];
+      const gateway = await bootGateway({ dataDir, args, env: tier ? { AMQP_SERVICEBUS_TIER: tier } : {} });
       const http = new Http(managementUrl(gateway), login);
       if (at === 0) await http.ask("PUT", "servicebus/tiered", {});
       const page = await site.open("servicebus/tiered", "admin", http.url);
