@@ -257,11 +257,11 @@ describe("purges", () => {
     expect(queue.settle(1, "requeue").ready).toEqual([1, 5]);
   });
 
-  it("keeps later messages, and does not count an expired one", () => {
+  it("keeps later messages, and counts an expired one that waited behind the head", () => {
     const queue = new TestQueue().publish([{}, { ttl: 1 }, {}]).pass(2);
     for (const sequence of [4, 5]) queue.state.foundInBacklog(queue.level(), sequence, 1);
     queue.state.purge(2, queue.now);
-    expect([queue.ready, queue.level().purged, queue.state.size.messages]).toEqual([[3], 1, 3]);
+    expect([queue.ready, queue.level().purged, queue.state.size.messages]).toEqual([[3], 2, 3]);
     queue.state.purge(4, queue.now);
     expect(queue.state.size.messages).toBe(1);
   });

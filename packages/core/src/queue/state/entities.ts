@@ -127,6 +127,8 @@ export class Level {
   overflowUpTo: number = 0;
   purgeUpTo: number = 0;
   purged: number = 0;
+  /** As in RabbitMQ, a purge counts the expired messages that waited behind a live one, and no others. */
+  hasPurgedLive: boolean = false;
   /** Removed without a delivery since the last pull. More are likely to follow. */
   dropped: number = 0;
 
