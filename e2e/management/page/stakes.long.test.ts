@@ -167,7 +167,7 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
 
   it("edits an entity again after a change of the tier, whose size limit the entity follows", async () => {
     const dataDir = temporaryFolder("tier");
-    const limits: string[] = [];
+    const accepted: boolean[] = [];
     for (const [at, tier] of ["", "standard", ""].entries()) {
       const login = `admin:${PASSWORD}`;
       const args = ["--servicebus", "--management-port", "0", "--user", login];
@@ -176,12 +176,12 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
       if (at === 0) await http.ask("PUT", "servicebus/tiered", {});
       const page = await site.open("servicebus/tiered", "admin", http.url);
       expect(await act(page, "Edit", { "Max delivery count": `${at + 1}` }), tier).toBe("Saved tiered.");
-      limits.push((await http.get("servicebus/tiered")).properties.MaxMessageSizeInKilobytes);
+      const { status } = await http.ask("POST", "servicebus/tiered/send", { payload: "x".repeat(300 * 1024) });
+      accepted.push(status === 200);
       await page.close();
       await gateway.stop();
     }
-    expect(limits).toEqual([limits[0], "256", limits[0]]);
-    expect(Number(limits[0])).toBeGreaterThan(256);
+    expect(accepted).toEqual([true, false, true]);
   });
 
   it.for<[place: string, sign: string, tags: string, hidden: string[]]>([
