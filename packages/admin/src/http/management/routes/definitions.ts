@@ -6,7 +6,6 @@
 import { type Management, RABBITMQ_VERSION } from "@amqp/protocols";
 import * as v from "valibot";
 import { describeOverflow, type Overflow } from "../../../actions/overflow.ts";
-import { previewPolicies } from "../../../actions/policy-preview.ts";
 import { exportEntities } from "../../../definitions/entities.ts";
 import { exportDefinitions, globalParameters, notesOnExport } from "../../../definitions/export.ts";
 import { BadDefinitions, checkDefinitions, type Definitions } from "../../../definitions/format.ts";
@@ -29,6 +28,7 @@ import {
   withOverflows,
 } from "../answer.ts";
 import type { Body } from "../body.ts";
+import { previewPolicies } from "../reports/policy-preview.ts";
 import { ofEach, unlessDeleted } from "../reports/reports.ts";
 import type { Api } from "../request.ts";
 import * as shown from "../responses.ts";

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { checkSettingsChange, dropHeadLimit, PatternTooSlow } from "@amqp/core";
 import { type QueuePreview, type Refusal, refuse, type SettingsChange } from "@amqp/core/ports";
 import type { Management } from "@amqp/protocols";
-import type { PolicyEffect } from "../http/management/responses.ts";
+import type { PolicyEffect } from "../responses.ts";
 
 /** Lists the queues whose settings would change, and those to which a saved or deleted policy applies. */
 export async function previewPolicies(
