@@ -64,6 +64,10 @@ export class QueueInspector {
   async list(options?: QueueListOptions): Promise<Gathered<QueueReport>> {
     if (options?.isFresh === true) this.#numbers = undefined;
     const { topology, streamQueues } = this.#context;
+    if (options?.skipsCounts === true) {
+      const listed = [...topology.queues()].filter(({ state, level }) => state === "ready" && level === undefined);
+      return { items: listed.map((queue) => ({ ...toReport(queue, [], undefined), ready: Number.NaN })), missing: [] };
+    }
     const only = options?.only && [...options.only].flatMap((name) => topology.queue(toWord("queue", name)) ?? []);
     const { consumers, retained, uncounted, uses, missing, at } = await (only === undefined
       ? this.#recentNumbers(options?.isSample === true)
