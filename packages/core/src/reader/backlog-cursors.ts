@@ -13,7 +13,7 @@ import { RecentMessages } from "./recent.ts";
 import type { StreamFacts } from "./stream-facts.ts";
 
 /** Limits the cursors of both kinds. A cursor is faster than reads by sequence, but costs a consumer in NATS. */
-const MAX_CURSORS = 256;
+const MAX_CURSORS = 128;
 /** The read-ahead of all cursors together, and of one. Higher values save round trips and take more memory. */
 const SHARED_BYTES: number = 32 * 1024 * 1024;
 export const MAX_BYTES: number = 2 * 1024 * 1024;
