@@ -14,6 +14,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "heap-ignored": [["host/open-gateway.ts", "options.usedHeapBytes?.()", "0"]],
   "start-unproved": [["gateways/first-start.ts", "!mayDelete", "true"]],
   "lease-overdue": [["gateways/lease-watch.ts", "this.#expire(key, renewal)", "undefined"]],
+  "former-id-asked": [["gateways/gateway-group.ts", " && this.presentId(id) === id", ""]],
   "deletion-unfinished": [["leader/leader.ts", "untilDone(task, finish)", "task"]],
   "clocks-mixed": [["util/nats-time.ts", "cluster?.name === undefined", "true"]],
   "instant-stale": [["state/credit-period.ts", "this.#startElapsed + offsetMs(this.#clock)", "Infinity"]],

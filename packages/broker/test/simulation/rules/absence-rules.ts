@@ -1,5 +1,5 @@
 // When a gateway counts as dead, whatever NATS's clocks do. `Resident` judges each deletion.
-import { deepStrictEqual, ok, rejects } from "node:assert";
+import { deepStrictEqual, fail, ok, rejects } from "node:assert";
 import { Client } from "../client.ts";
 import { Resident } from "../residents.ts";
 import { type Gateway, Site } from "../site.ts";
@@ -193,6 +193,20 @@ export const ABSENCE_RULES: Readonly<Record<string, () => Promise<void>>> = {
       site.nats.write(key, Buffer.from(`${Buffer.from(value)}`.replace('"ready"', '"deleting"')), revision);
       ok(await until(() => site.nats.entries.get(key)?.value === undefined, 15_000), `${key} stays`);
     }
+  },
+  "former-id-asked: a bind does not wait for a lapsed lease that a late refresh has renewed": async () => {
+    const site = new Site();
+    const gateways = [await site.start(), await site.start()];
+    const client = new Client(site, random.pick(gateways));
+    await client.declare("work");
+    const leases = () => [...site.nats.entries].filter(([key, { value }]) => key.startsWith("r.") && value);
+    const before = leases();
+    random.pick(gateways).link.stalledUntil = time.now + 5_000;
+    await sleep(25_000);
+    const [key, { value = [] }] = before.find(([former]) => !new Map(leases()).has(former)) ?? fail("no lease lapsed");
+    site.nats.write(key, Buffer.from(value), 0);
+    await sleep(100);
+    ok(await Promise.race([client.bind("work", "key").then(() => true), sleep(1_000)]), "the bind is not answered");
   },
   "clocks-mixed: a fast server that leads only the bucket expires no message": () =>
     expectNoExpiry(({ nats }) => nats.stepClocks(45_000, [nats.bucketLeader])),
