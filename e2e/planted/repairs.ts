@@ -29,6 +29,7 @@ export const REPAIRED_FAULTS: Faults = {
         "this.#parts.isAlone()",
         "this.#context.gateways.serving.length === 0",
       ],
+      ["packages/core/src/gateways/gateway-group.ts", " && this.presentId(id) === id", ""],
     ],
     file: "packages/core/test/gateways/former-lease.test.ts",
     title: "does not take its former lease for another gateway",
