@@ -110,17 +110,29 @@ describe("events from NATS", () => {
   });
 
   it.for([
-    ["many", 66_000, 0, 65_536],
-    ["large", 140, 2 ** 19, 128],
-  ] as const)("wait for a blocked destination in bounded memory (%s)", async ([name, count, bytes, kept]) => {
+    ["many", 2_000, 0, 65_536],
+    ["large", 10, 2 ** 19, 128],
+  ] as const)("wait for a blocked destination in bounded memory (%s)", async ([name, step, bytes, kept]) => {
     await define(http(), name, subjectToExchange(name, "missing"), "blocked");
-    for (let sent = 0; sent < count; sent++) {
-      nats.publish(name, Buffer.alloc(bytes));
-      // The gateways share this process, and must get their turns.
-      if (bytes > 0 || sent % 1_000 === 0) await nats.flush();
-    }
-    await expect.poll(stateOf(http(), name)).toMatchObject({ state: "blocked", pending: kept, failed: count - kept });
-    expect(await warningOf(name)()).toMatchObject({ remedy: expect.stringContaining("src-stream") });
+    let sent = 0;
+    // The gateways share this process. One burst could stall it beyond the leader's lease, which ends the shovel's run
+    // with its events. The shovel's own report therefore decides whether more events are needed.
+    const fill = async () => {
+      const state = await stateOf(http(), name)();
+      if (state.failed > 0 && state.pending === kept) return { ...state, warning: await warningOf(name)() };
+      if (state.pending > kept) return state;
+      for (let count = 0; count < step; count++) nats.publish(name, Buffer.alloc(bytes));
+      sent += step;
+      await nats.flush();
+      return state;
+    };
+    await expect.poll(fill).toMatchObject({
+      state: "blocked",
+      pending: kept,
+      failed: expect.toSatisfy((failed: number) => failed > 0 && failed <= sent - kept),
+      last_error: "too many events were waiting for the destination",
+      warning: { remedy: expect.stringContaining("src-stream") },
+    });
     await http().ask("DELETE", `parameters/shovel/%2F/${name}`);
   });
 });
