@@ -303,18 +303,18 @@ describe("an AMQP request", () => {
     await channel.unbindQueue("to-any", "amq.topic", "#");
   });
 
-  it("for an absent service among several outlasts the timeout, however many wait", { timeout: 120_000 }, async () => {
+  it("for an absent service among several outlasts the timeout, however many wait", async () => {
     // NATS must report the service's absence within the timeout, also on a busy machine.
     const [requests, timeoutMs] = [10_100, 5_000];
     const channel = await open(1);
     await define(http(), "tardy", toNats("to-tardy", "tardy.>", { "call-timeout": timeoutMs / 1_000 }));
     for (let request = 0; request < requests; request++) channel.sendToQueue("to-tardy", Buffer.from(`${request}`));
     const unsettled = async () => (await http().get("queues/%2F/to-tardy")).messages_unacknowledged;
-    await expect.poll(unsettled, { timeout: 60_000 }).toBeGreaterThan(10_000);
+    await expect.poll(unsettled).toBeGreaterThan(10_000);
     await sleep(timeoutMs);
     const served = new Set<string>();
     await startService("tardy.to-tardy", (_, message) => void (served.add(message.string()) && message.respond()));
-    await expect.poll(() => served.size, { timeout: 60_000 }).toBe(requests);
+    await expect.poll(() => served.size).toBe(requests);
   });
 
   it("is rejected after the timeout, and never sent twice", async () => {
