@@ -114,12 +114,13 @@ describe("events from NATS", () => {
     ["large", 10, 2 ** 19, 128],
   ] as const)("wait for a blocked destination in bounded memory (%s)", async ([name, step, bytes, kept]) => {
     await define(http(), name, subjectToExchange(name, "missing"), "blocked");
+    const overflow = "too many events were waiting for the destination";
     let sent = 0;
     // The gateways share this process. One burst could stall it beyond the leader's lease, which ends the shovel's run
     // with its events. The shovel's own report therefore decides whether more events are needed.
     const fill = async () => {
       const state = await stateOf(http(), name)();
-      if (state.failed > 0 && state.pending === kept) return { ...state, warning: await warningOf(name)() };
+      if (state.last_error === overflow) return { ...state, warning: await warningOf(name)() };
       if (state.pending > kept) return state;
       for (let count = 0; count < step; count++) nats.publish(name, Buffer.alloc(bytes));
       sent += step;
@@ -130,7 +131,7 @@ describe("events from NATS", () => {
       state: "blocked",
       pending: kept,
       failed: expect.toSatisfy((failed: number) => failed > 0 && failed <= sent - kept),
-      last_error: "too many events were waiting for the destination",
+      last_error: overflow,
       warning: { remedy: expect.stringContaining("src-stream") },
     });
     await http().ask("DELETE", `parameters/shovel/%2F/${name}`);
