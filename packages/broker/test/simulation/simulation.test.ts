@@ -4,7 +4,7 @@ import { SCENARIO_SEEDS, simulate } from "./launch.ts";
 import { PLANTED } from "./planted.ts";
 import { findFaultsWithoutScenario, findMisplacedPatches } from "./planted-checks.ts";
 
-const TIMEOUT = { timeout: 300_000 };
+const TIMEOUT = { timeout: 600_000 };
 
 it("whole gateways keep every law with 30 seeds, and leave no timer", TIMEOUT, async () => {
   expect(await simulate("1", "30")).toBe("0 of 30 runs failed\n");

@@ -26,7 +26,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
   "reader/lane.ts": { WINDOW_BYTES: [1, 800], FILTER_COST_MESSAGES: [2, 8], FILTER_PAUSE_TICKS: [0] },
   "reader/recent.ts": { MAX_MESSAGES: [1, 6], sharedBytes: [], sharers: [] },
   "reader/bodies.ts": { BATCH_MESSAGES: [1, 2], DENSE_SPACING: [0] },
-  "reader/backlog-cursors.ts": { MAX_CURSORS: [1], MAX_BYTES: [1_500], NEAR_SEQUENCES: [3], MAX_WASTE: [4] },
+  "reader/backlog-cursors.ts": { MAX_CURSORS: [1], MAX_BYTES: [1_500], NEAR_TRANSFERS: [3], MAX_WASTE: [4] },
   "reader/allowance.ts": { MIN_AHEAD: [1, 3], MAX_AHEAD: [3] },
   "reader/feed-count.ts": { COUNT_COST_MESSAGES: [3], MIN_LISTED_MESSAGES: [0] },
   "reader/reader-storage.ts": { SKIP_MIN_MESSAGES: [3], IDLE_MIN_SEQUENCES: [10], IDLE_SEQUENCES_PER_FEED: [1] },

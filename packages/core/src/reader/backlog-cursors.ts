@@ -30,8 +30,11 @@ export const FIRST_BYTES: number = 32 * 1024;
 export const MAX_IDLE_TICKS = 5;
 /** The cost of a read by sequence, in transfers of a small message. */
 const SINGLE_READ_COST = 16;
-/** Queues share a cursor that is at most this far behind them. A higher value saves cursors and delays them longer. */
-const NEAR_SEQUENCES = 8_192;
+/**
+ * Queues share a cursor that is at most so many transfers behind them. A higher value saves cursors, and delays those
+ * queues longer.
+ */
+const NEAR_TRANSFERS = 8_192;
 /**
  * A shared cursor closes when it has cost so many transfers more than reads by sequence would have. That is more than
  * it reads ahead, so its queues have had the chance to take their messages.
@@ -106,7 +109,7 @@ export class BacklogCursors {
     this.#spacings.set(feed, spacing);
     const cursor = this.#shared
       .values()
-      .find(({ reader: { position } }) => position < sequence && sequence <= position + NEAR_SEQUENCES);
+      .find(({ reader: { position } }) => position < sequence && sequence <= position + this.#nearSequences);
     if (cursor === undefined) return false;
     this.#want(cursor, sequence);
     return cursor.silentTicks <= 1;
@@ -120,12 +123,12 @@ export class BacklogCursors {
   open(sequence: number): boolean {
     // A cursor that is stuck there or has passed over the message shows that another one would not bring it either.
     const isTried = ({ recent, reader }: SharedCursor): boolean =>
-      recent.above < sequence && sequence <= reader.position + NEAR_SEQUENCES;
+      recent.above < sequence && sequence <= reader.position + this.#nearSequences;
     if (this.isFull || this.#pauseTicks > 0 || this.#shared.values().some(isTried)) return false;
     let needed = 0;
     for (const [{ sequences }, spacing] of this.#spacings) {
       const { first = 0 } = sequences;
-      if (first >= sequence && first <= sequence + NEAR_SEQUENCES) needed += 1 / spacing;
+      if (first >= sequence && first <= sequence + this.#nearSequences) needed += 1 / spacing;
     }
     if ((1 - needed) * transfersOf(this.#facts.averageBytes) > needed * SINGLE_READ_COST) return false;
     this.#want(this.#open(sequence - 1), sequence);
@@ -144,6 +147,10 @@ export class BacklogCursors {
 
   close(): void {
     for (const cursor of this.#shared) this.#close(cursor);
+  }
+
+  get #nearSequences(): number {
+    return NEAR_TRANSFERS / transfersOf(this.#facts.averageBytes);
   }
 
   #open(above: number): SharedCursor {
