@@ -140,7 +140,10 @@ export function ConnectionPage({ vhost, name }: { readonly vhost: string; readon
               return "Closed the connection.";
             }}
           >
-            <p>Its unacknowledged messages are requeued, and its exclusive queues are deleted.</p>
+            <p>
+              Its unacknowledged messages are requeued. Its exclusive queues are deleted, and so are the auto-delete
+              queues that have no other consumer.
+            </p>
             {protocol === "AMQP 1.0" && (
               <p>Messages that a Service Bus SDK has locked return only when their locks expire.</p>
             )}

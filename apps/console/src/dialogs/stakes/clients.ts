@@ -1,24 +1,55 @@
 /** What is at stake when connections are closed, or when a user's access or a limit changes. */
-import { type Connection, get, pathOf } from "../../api/api.ts";
+import { type Connection, type Consumer, get, pathOf } from "../../api/api.ts";
 import { plural } from "../../words.ts";
 import type { Stake } from "../at-stake.ts";
-import { countsOf, describeCount, heldIn, naming, queuesIn, shovelsWith } from "./shared.ts";
+import {
+  type CountedQueue,
+  countsOf,
+  type DeclaredQueue,
+  describeCount,
+  heldIn,
+  naming,
+  queuesIn,
+  shovelsWith,
+} from "./shared.ts";
 
-const CONNECTIONS = "connections?columns=id,vhost,user,channels,messages_unacknowledged";
+const CONNECTIONS = "connections?columns=id,name,vhost,user,channels,messages_unacknowledged";
 
 async function connectionsOf(user: string, vhost: string | undefined): Promise<readonly Connection[]> {
   const all = await get<readonly Connection[]>(CONNECTIONS);
   return all.filter((each) => each.user === user && (vhost ?? each.vhost) === each.vhost);
 }
 
+/** The auto-delete queues that have consumers only on these connections. */
+async function abandonedBy(
+  connections: readonly Connection[],
+  queues: readonly DeclaredQueue[],
+): Promise<readonly CountedQueue[]> {
+  const names = new Set(connections.map(({ name }) => name));
+  const abandoned = [...new Set(connections.map(({ vhost }) => vhost))].map(async (vhost) => {
+    const candidates = queues.filter((each) => each.vhost === vhost && each.auto_delete && !each.owner_pid_details);
+    if (candidates.length === 0) return [];
+    const all = await get<readonly Consumer[]>(`${pathOf("consumers", vhost)}?columns=queue,channel_details`);
+    const leaving = new Map<string, number>();
+    for (const { queue, channel_details: channel } of all)
+      if (names.has(channel.connection_name)) leaving.set(queue.name, (leaving.get(queue.name) ?? 0) + 1);
+    const used = candidates.filter(({ name }) => leaving.has(name));
+    // A user may not see the consumers of other users, but the queue's own count includes them.
+    return (await countsOf(used, vhost)).filter(({ name, consumers }) => consumers <= (leaving.get(name) ?? 0));
+  });
+  return (await Promise.all(abandoned)).flat();
+}
+
 async function closing(connections: readonly Connection[], vhost: string | undefined): Promise<Stake> {
   const ids = new Set<unknown>(connections.map(({ id }) => id));
-  const exclusive = (await queuesIn(vhost)).filter(({ owner_pid_details: owner }) => ids.has(owner?.name));
-  const held = heldIn(await countsOf(exclusive, vhost));
+  const queues = await queuesIn(vhost);
+  const exclusive = queues.filter(({ owner_pid_details: owner }) => ids.has(owner?.name));
+  const [owned, abandoned] = await Promise.all([countsOf(exclusive, vhost), abandonedBy(connections, queues)]);
   const unacked = connections.reduce((sum, each) => sum + each.messages_unacknowledged, 0);
   return [
     `At present, this would close ${plural(connections.length, "connection")} with ${plural(unacked, "unacknowledged message")}.`,
-    naming(`It would delete ${describeCount(held)} with these exclusive queues`, exclusive),
+    naming(`It would delete ${describeCount(heldIn(owned))} with these exclusive queues`, exclusive),
+    naming(`It would delete ${describeCount(heldIn(abandoned))} with these auto-delete queues`, abandoned),
   ];
 }
 

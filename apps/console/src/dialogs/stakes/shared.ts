@@ -4,11 +4,20 @@ import { find, getVisible } from "../../api/changes.ts";
 import { listOf, messages } from "../../words.ts";
 import type { Line } from "../at-stake.ts";
 
-const DECLARED = ["vhost", "name", "type", "arguments", "effective_policy_definition", "owner_pid_details"] as const;
+const DECLARED = [
+  "vhost",
+  "name",
+  "type",
+  "auto_delete",
+  "arguments",
+  "effective_policy_definition",
+  "owner_pid_details",
+] as const;
 const COUNTED = ["messages_ready", "messages_unacknowledged"] as const;
 
 export type DeclaredQueue = Pick<Queue, (typeof DECLARED)[number]>;
 type Counts = Pick<Queue, (typeof COUNTED)[number]>;
+export type CountedQueue = Counts & Pick<Queue, "vhost" | "name" | "consumers">;
 
 /** More queues than this are counted faster as a list. */
 const MAX_SINGLY_COUNTED_QUEUES = 10;
@@ -23,12 +32,12 @@ export function queuesIn(vhost?: string): Promise<readonly DeclaredQueue[]> {
 }
 
 /** The counts of these queues of one virtual host, or of all. */
-export async function countsOf(queues: readonly DeclaredQueue[], vhost?: string): Promise<readonly Counts[]> {
-  const pathTo = (queue: DeclaredQueue): string => pathOf("queues", queue.vhost, queue.name);
+export async function countsOf(queues: readonly DeclaredQueue[], vhost?: string): Promise<readonly CountedQueue[]> {
+  const pathTo = (queue: Pick<Queue, "vhost" | "name">): string => pathOf("queues", queue.vhost, queue.name);
   if (queues.length <= MAX_SINGLY_COUNTED_QUEUES)
-    return (await Promise.all(queues.map((queue) => find<Counts>(pathTo(queue))))).flatMap((each) => each ?? []);
+    return (await Promise.all(queues.map((queue) => find<CountedQueue>(pathTo(queue))))).flatMap((each) => each ?? []);
   const wanted = new Set(queues.map(pathTo));
-  const all = await list<DeclaredQueue & Counts>(vhost, ["vhost", "name", ...COUNTED]);
+  const all = await list<CountedQueue>(vhost, ["vhost", "name", "consumers", ...COUNTED]);
   return all.filter((queue) => wanted.has(pathTo(queue)));
 }
 

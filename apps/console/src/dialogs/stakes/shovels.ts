@@ -21,10 +21,17 @@ const brokerOf = (value: Value): string =>
 
 /** Says how many messages a shovel would take from its source queue. */
 export async function sourceLine(value: Value): Promise<string | undefined> {
+  return describeSource(value, await findSource(value));
+}
+
+async function findSource(value: Value): Promise<Queue | undefined> {
   const [vhost, name] = [localSourceOf(value), value["src-queue"]];
-  if (vhost === undefined && value["src-uri"] && name)
-    return `The source queue ${name} is on another broker, so its messages are not counted.`;
-  const queue = vhost !== undefined && name ? await find<Queue>(pathOf("queues", vhost, String(name))) : undefined;
+  return vhost !== undefined && name ? await find<Queue>(pathOf("queues", vhost, String(name))) : undefined;
+}
+
+function describeSource(value: Value, queue: Queue | undefined): string | undefined {
+  if (localSourceOf(value) === undefined && value["src-uri"] && value["src-queue"])
+    return `The source queue ${value["src-queue"]} is on another broker, so its messages are not counted.`;
   return queue && `The source queue ${queue.name} has ${describeCount(queue.messages_ready)} ready.`;
 }
 
@@ -39,11 +46,17 @@ export async function shovelStake(vhost: string, name: string, value: Value, nex
     (keepsQueue
       ? `Its queue ${own.queue} keeps ${messages(own.messages)} for it.`
       : `${messages(own.messages)} would stay behind in its queue ${own.queue}.`);
-  const former = await sourceLine(value);
+  const source = await findSource(value);
+  const former = describeSource(value, source);
+  const fate = source?.auto_delete
+    ? " It is an auto-delete queue: unless it has another consumer, it is deleted with its messages when the shovel stops or restarts."
+    : leavesQueue
+      ? " They would stay there."
+      : "";
   return [
     `At present, it has ${describeCount(pending ?? null)} pending.`,
     backlog(),
-    former && (leavesQueue ? `${former} They would stay there.` : former),
+    former && former + fate,
     next !== undefined && leavesQueue && (await sourceLine(next)),
   ];
 }

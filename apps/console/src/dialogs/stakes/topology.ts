@@ -12,7 +12,7 @@ import {
 } from "../../api/api.ts";
 import { getVisible } from "../../api/changes.ts";
 import { messages, plural } from "../../words.ts";
-import type { Stake } from "../at-stake.ts";
+import type { Line, Stake } from "../at-stake.ts";
 import { countsOf, type DeclaredQueue, heldIn, naming, queuesIn, shovelsWith, wouldDelete } from "./shared.ts";
 
 const NONE_DELAYED = { messages: 0, complete: true };
@@ -24,6 +24,23 @@ function delayedFor(path: string): Promise<Pick<Delayed, "messages" | "complete"
 
 function settingOf({ arguments: args, effective_policy_definition: policy }: DeclaredQueue, key: string): unknown {
   return args[`x-${key}`] ?? policy[key];
+}
+
+/** Names the auto-delete exchanges that have no bindings but these, which lead to one queue or exchange. */
+async function lastBindings(vhost: string, bindings: readonly Binding[]): Promise<Line> {
+  const incoming = bindings.filter(({ source }) => source !== "");
+  if (incoming.length === 0) return false;
+  const exchanges = await get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,auto_delete`);
+  const ending = exchanges.map(async ({ name, auto_delete: autoDelete }) => {
+    const own = autoDelete ? incoming.filter(({ source }) => source === name).length : 0;
+    if (own === 0) return [];
+    const all = await get<Page<Binding>>(`${pathOf("exchanges", vhost, name)}/bindings/source?page=1&page_size=1`);
+    return all.total_count === own ? [{ name }] : [];
+  });
+  return naming(
+    "These auto-delete exchanges would be deleted with their last binding",
+    (await Promise.all(ending)).flat(),
+  );
 }
 
 /** `mayDelay` is as for {@link queueStake}. */
@@ -58,6 +75,7 @@ export async function queueStake(vhost: string, name: string, mayDelay: boolean)
     wouldDelete(held === null ? null : held + delayed.messages, delayed.complete),
     queue.consumers > 0 && `It would cancel ${plural(queue.consumers, "consumer")}.`,
     naming("These queues may lose their dead letters, which can arrive here", sources),
+    await lastBindings(vhost, bindings),
     naming("These shovels use it", shovels),
   ];
 }
@@ -79,6 +97,10 @@ export async function exchangeStake(vhost: string, name: string): Promise<Stake>
     `It has ${plural(outgoing.total_count + incoming.length, "binding")}.`,
     delayed && wouldDelete(delayed.messages, delayed.complete),
     naming("These queues dead-letter into it, and would lose their dead letters", sources),
+    await lastBindings(
+      vhost,
+      incoming.filter(({ source }) => source !== name),
+    ),
     naming(
       "It is the alternate exchange of",
       exchanges.filter((each) => each.alternate_exchange === name),
