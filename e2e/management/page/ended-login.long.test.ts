@@ -1,7 +1,7 @@
 // In a real browser, typed text outlasts the end of a login, and returns only to the user who typed it.
 import type { Page } from "playwright-core";
 import { describe, expect, it } from "vitest";
-import { act, logIn, withoutBrowser } from "./browser.ts";
+import { act, fill, logIn, withoutBrowser } from "./browser.ts";
 import { PASSWORD, usePageSite } from "./site.ts";
 
 const ALL = { configure: ".*", write: ".*", read: ".*" };
@@ -62,6 +62,25 @@ describe.skipIf(withoutBrowser !== undefined)("a form whose login ends", () => {
     await page.getByRole("button", { name: "Log in" }).waitFor();
     await logIn(page, "purger", "new");
     expect(await page.getByRole("dialog").count()).toBe(0);
+  });
+
+  it.for([
+    ["router", "exchanges/%2F/amq.match", "Add header"],
+    ["ruler", "servicebus/events/routing", "Add property"],
+  ] as const)("keeps what the %s has typed into a tester", async ([user, place, add]) => {
+    await site.addUser(user, "monitoring", ALL);
+    const page = await site.open(place, user);
+    await fill(page.locator("form.card"), { [add]: { region: "typed" } });
+    await site.http.ask("PUT", `users/${user}`, { password: "new", tags: "monitoring" });
+    await page.getByRole("button", { name: "Log in" }).waitFor();
+    const typedAs = async (name: string, password: string): Promise<string[]> => {
+      await logIn(page, name, password);
+      await page.getByRole("button", { name: add }).waitFor();
+      return await Promise.all((await page.getByLabel("Value of region").all()).map((field) => field.inputValue()));
+    };
+    expect(await typedAs("admin", PASSWORD)).toEqual([]);
+    await page.getByRole("button", { name: "Log out" }).click();
+    expect(await typedAs(user, "new")).toEqual(["typed"]);
   });
 
   it("outlasts the Back button during a request that then fails", async () => {

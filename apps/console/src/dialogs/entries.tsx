@@ -4,6 +4,7 @@
 import type { JSX } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useCapabilities } from "../api/capabilities.ts";
+import { useDraft } from "./drafts.ts";
 import type { Key, Keys, ValueType } from "./keys.ts";
 import { withLineBreaksOf } from "./line-breaks.ts";
 import { type Row, toRows } from "./rows.ts";
@@ -39,14 +40,20 @@ export function Entries({
 }: EntriesProps): JSX.Element {
   const hasProfile = useCapabilities().policies;
   const fieldset = useRef<HTMLFieldSetElement>(null);
-  const [entries, setEntries] = useState<readonly Entry[]>(() =>
-    toRows(value).map((row) => ({
-      ...row,
-      id: ++lastId,
-      known: keys[row.name]?.type === row.type ? keys[row.name] : undefined,
-    })),
+  const [draft, keep] = useDraft<Entry>(name);
+  const [entries, setEntries] = useState<readonly Entry[]>(
+    () =>
+      draft?.map(({ isNew: _, ...entry }) => entry) ??
+      toRows(value).map((row) => ({
+        ...row,
+        id: ++lastId,
+        known: keys[row.name]?.type === row.type ? keys[row.name] : undefined,
+      })),
   );
-  useLayoutEffect(() => onChange?.(entries), [entries]);
+  useLayoutEffect(() => {
+    keep(entries);
+    onChange?.(entries);
+  }, [entries]);
   // Adding or removing an entry changes the form as typing does.
   const setRows = (rows: readonly Entry[]): void => {
     setEntries(rows);

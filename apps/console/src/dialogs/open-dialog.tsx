@@ -6,6 +6,7 @@ import { CapabilitiesContext } from "../api/capabilities.ts";
 import { failureOf, refresh } from "../api/live.ts";
 import { Trouble } from "../components/table.tsx";
 import { type CountStake, useStake } from "./at-stake.ts";
+import { hasDrafts } from "./drafts.ts";
 import { Form } from "./fields.tsx";
 
 export interface Running {
@@ -46,7 +47,7 @@ const edited: Set<number> = new Set();
 
 /** Whether leaving the page would lose typed text. */
 export function hasEntries(): boolean {
-  return edited.size > 0;
+  return edited.size > 0 || hasDrafts();
 }
 
 interface OpenDialogProps extends Opened {

@@ -5,6 +5,7 @@ import type { Reached } from "../api/api.ts";
 import { failureOf, useLive } from "../api/live.ts";
 import { SearchField } from "../components/search-field.tsx";
 import { Trouble } from "../components/table.tsx";
+import { DraftContext } from "../dialogs/drafts.ts";
 import { Entries } from "../dialogs/entries.tsx";
 import { MESSAGE_PROPERTIES } from "../dialogs/keys.ts";
 import { fromRows, type Row } from "../dialogs/rows.ts";
@@ -51,8 +52,10 @@ export function RoutingTester({ route, vhost, test }: { route: Route; vhost: str
           <span aria-hidden="true">Routing key </span>
           <SearchField label="Routing key" value={key} onSearch={(text) => change(route, { key: text })} />
         </div>
-        <Entries name="headers" label="Headers" other="header" onChange={test.setHeaders} />
-        <Entries name="properties" label="Properties" keys={HASHED_PROPERTIES} onChange={test.setProperties} />
+        <DraftContext.Provider value={linkTo(...route.parts.slice(0, 3))}>
+          <Entries name="headers" label="Headers" other="header" onChange={test.setHeaders} />
+          <Entries name="properties" label="Properties" keys={HASHED_PROPERTIES} onChange={test.setProperties} />
+        </DraftContext.Provider>
       </form>
       <Trouble error={error} />
       <div role="status">
