@@ -84,7 +84,7 @@ export const MANAGEMENT_ROUTES: Readonly<Record<string, readonly string[]>> = {
     DELETE connections/*  GET,PUT,DELETE vhosts/*  GET,PUT,DELETE operator-policies/*/*  GET,POST definitions  GET,POST definitions/*
     GET operator-policies/*/*/preview  POST definitions-preview
     DELETE connections/username/*  PUT cluster-name  PUT,DELETE global-parameters/*  PUT feature-flags/*/enable
-    PUT,DELETE vhost-limits/*/*  GET user-limits  GET user-limits/*  PUT,DELETE user-limits/*/*
+    GET,PUT,DELETE vhost-limits/*/*  GET user-limits  GET user-limits/*  GET,PUT,DELETE user-limits/*/*
     POST,DELETE vhosts/*/deletion/protection  PUT,DELETE outlets/*/*
     GET check  GET users/without-permissions  POST users/bulk-delete  POST auth/hash_password
     GET users  GET,PUT,DELETE users/*  GET users/*/permissions  GET users/*/topic-permissions

@@ -56,7 +56,7 @@ export async function checkInstance(what: string, path: string, { instance }: In
   checkSame(what, { instance }, await find<Instance>(path));
 }
 
-interface Instance {
+export interface Instance {
   readonly instance?: number | undefined;
 }
 

@@ -19,6 +19,8 @@ interface Pausable {
   readonly vhost: string;
   readonly name: string;
   readonly isPaused: boolean;
+  /** Rejects if another object has taken the name of the one that the page has shown. */
+  readonly check: () => Promise<void>;
 }
 
 interface PauseProps extends Pausable {
@@ -26,7 +28,7 @@ interface PauseProps extends Pausable {
   readonly button: (verb: string) => Pick<ActionProps, "label" | "name" | "isPrimary" | "tag" | "needs">;
 }
 
-function Pause({ kind, vhost, name, isPaused, button }: PauseProps): JSX.Element {
+function Pause({ kind, vhost, name, isPaused, check, button }: PauseProps): JSX.Element {
   const verb = isPaused ? "Resume" : "Pause";
   return (
     <Action
@@ -34,6 +36,7 @@ function Pause({ kind, vhost, name, isPaused, button }: PauseProps): JSX.Element
       title={`${verb} the ${kind} ${name}?`}
       verb={verb}
       run={async () => {
+        await check();
         await send("PUT", pathOf(`${kind}s`, vhost, name, verb.toLowerCase()));
         return `${verb}d the ${kind} ${name}.`;
       }}
@@ -48,13 +51,13 @@ export function isPaused(queue: Queue & { readonly state?: string }): boolean {
 }
 
 /** Absent for the queues that cannot be paused. */
-export function PauseQueue({ queue }: { readonly queue: Queue }): JSX.Element | null {
+export function PauseQueue({ queue, check }: { readonly queue: Queue } & Pick<Pausable, "check">): JSX.Element | null {
   const { vhost, name, type, exclusive, auto_delete: autoDelete } = queue;
   if (type === "stream" || exclusive || autoDelete) return null;
   const resumes = isPaused(queue);
   const label = resumes ? "Resume paused queue" : "Pause";
   const button: PauseProps["button"] = () => ({ label, isPrimary: resumes, needs: [[vhost, "configure", name]] });
-  return <Pause kind="queue" vhost={vhost} name={name} isPaused={resumes} button={button} />;
+  return <Pause kind="queue" vhost={vhost} name={name} isPaused={resumes} check={check} button={button} />;
 }
 
 export function PauseShovel(shovel: Pausable): JSX.Element {

@@ -1,7 +1,7 @@
 /** The dialogs that declare queues and exchanges, bind them, and publish. */
 import type { JSX } from "preact";
-import { type Binding, pathOf, send } from "../api/api.ts";
-import { checkUnchanged, find, findIn } from "../api/changes.ts";
+import { type Binding, get, pathOf, send } from "../api/api.ts";
+import { checkInstance, checkUnchanged, find, findIn, type Instance } from "../api/changes.ts";
 import { Action } from "./action.tsx";
 import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
@@ -103,12 +103,24 @@ export function Bind({ vhost, source, queue }: { vhost: string; source?: string;
 export function Unbind({ vhost, binding }: { readonly vhost: string; readonly binding: Binding }): JSX.Element | null {
   const { source, destination, destination_type: type, routing_key: key, properties_key: id } = binding;
   if (source === "") return null;
+  const ends = [
+    { what: `the exchange ${source}`, path: pathOf("exchanges", vhost, source) },
+    { what: `the ${type} ${destination}`, path: pathOf(`${type}s`, vhost, destination) },
+  ];
+  // A binding has no instance of its own, so the dialog remembers those of its ends at the first count.
+  let shown: readonly Instance[] | undefined;
   return (
     <Confirm
       label="Unbind"
       name={`Unbind ${destination} from ${source} for the key ${key}`}
       what={`${destination} from ${source}`}
-      stake={() => bindingStake(vhost, binding)}
+      stake={async () => {
+        shown ??= await Promise.all(ends.map(({ path }) => get<Instance>(`${path}?columns=instance`)));
+        return await bindingStake(vhost, binding);
+      }}
+      check={async () => {
+        await Promise.all(ends.map(({ what, path }, at) => shown?.[at] && checkInstance(what, path, shown[at])));
+      }}
       verb="Unbind"
       needs={[
         [vhost, "write", destination],

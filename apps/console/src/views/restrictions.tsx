@@ -1,6 +1,6 @@
 /** The administrators' tables and forms for limits and topic permissions. */
 import type { JSX } from "preact";
-import { pathOf, send } from "../api/api.ts";
+import { pathOf } from "../api/api.ts";
 import { checkSame, checkUnchanged, find, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section } from "../components/table.tsx";
@@ -47,13 +47,7 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
           path={pathOf(`${kind}-limits`, limit.owner, limit.name)}
           tag="administrator"
           stake={() => limitStake(kind, limit.owner, limit.name)}
-          check={async () =>
-            checkSame(
-              `${limit.name} of ${limit.owner}`,
-              { value: limit.value },
-              await findLimit(kind, limit.owner, limit.name),
-            )
-          }
+          shown={{ value: limit.value }}
         />
       </div>
     )),
@@ -63,12 +57,6 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
       <LiveTable live={live} caption={`${title} limits`} columns={columns} items={limits} none="No limits are set." />
     </Section>
   );
-}
-
-async function findLimit(kind: Kind, owner: string, name: string): Promise<Pick<Limit, "value"> | undefined> {
-  const [present] = (await find<readonly OwnerLimits[]>(pathOf(`${kind}-limits`, owner))) ?? [];
-  const value = present?.value[name];
-  return value === undefined ? undefined : { value };
 }
 
 function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Limit }): JSX.Element {
@@ -88,8 +76,9 @@ function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Lim
       tag="administrator"
       run={async (form) => {
         const [of, name, value] = [form.text("owner"), form.text("name"), form.number("value") ?? 0];
-        checkUnchanged(`limit ${name} of ${of}`, limit?.value, (await findLimit(kind, of, name))?.value);
-        await send("PUT", pathOf(`${kind}-limits`, of, name), { value });
+        await save<Pick<Limit, "value">>(pathOf(`${kind}-limits`, of, name), { value }, (present) =>
+          checkUnchanged(`limit ${name} of ${of}`, limit?.value, present?.value),
+        );
         return value < 0 ? `${of} now has no limit ${name}.` : `Saved ${name} of ${of}.`;
       }}
     >

@@ -161,7 +161,7 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
           {shovel !== undefined && <EditShovel shovel={shovel} />}
           {shovel !== undefined && <Restart shovel={shovel} />}
           {shovel !== undefined && mayPause(shovel.value) && (
-            <PauseShovel vhost={vhost} name={name} isPaused={paused === true} />
+            <PauseShovel vhost={vhost} name={name} isPaused={paused === true} check={() => checkShovel(shovel)} />
           )}
           {shovel !== undefined && (
             <Remove
@@ -291,6 +291,11 @@ function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: Store
   );
 }
 
+/** Refuses a shovel whose definition differs from the one shown. @throws Error */
+async function checkShovel({ vhost, name, value }: StoredShovel): Promise<void> {
+  checkSame(`the shovel ${name}`, { value }, await find<StoredShovel>(parameterPath(vhost, name)));
+}
+
 function Restart({ shovel: { vhost, name, value } }: { readonly shovel: StoredShovel }): JSX.Element {
   return (
     <Confirm
@@ -298,9 +303,7 @@ function Restart({ shovel: { vhost, name, value } }: { readonly shovel: StoredSh
       name={`Restart the shovel ${name}`}
       what={`the shovel ${name}`}
       stake={() => shovelStake(vhost, name, value, value)}
-      check={async () =>
-        checkSame(`the shovel ${name}`, { value }, await find<StoredShovel>(parameterPath(vhost, name)))
-      }
+      check={() => checkShovel({ vhost, name, value })}
       verb="Restart"
       tag={TAG}
       run={async () => {
