@@ -5,10 +5,11 @@
  * only saves reads: a feed's list decides what is delivered, and a message that is not here is read by sequence.
  */
 import type { Log } from "../logger.ts";
-import { type JetStream, type PulledMessage, Reader, type StoredMessage } from "../ports/jetstream.ts";
+import { type JetStream, type PulledMessage, Reader } from "../ports/jetstream.ts";
 import { isCheckpointSubject } from "../storage/checkpoints.ts";
 import { SMALL_BODY_BYTES } from "./body-balance.ts";
 import type { Feed } from "./feed.ts";
+import type { FeedIndex } from "./feed-index.ts";
 import { RecentMessages } from "./recent.ts";
 import type { StreamFacts } from "./stream-facts.ts";
 
@@ -60,22 +61,17 @@ export class BacklogCursors {
   filtered: number = 0;
   readonly #jetstream: JetStream;
   readonly #facts: StreamFacts;
-  readonly #matching: (message: StoredMessage) => ReadonlySet<Feed>;
+  readonly #index: FeedIndex;
   readonly #log: Log;
   readonly #shared: Set<SharedCursor> = new Set();
   /** The feeds that are behind and have no cursor of their own, with the stream's sequences for each message. */
   readonly #spacings: Map<Feed, number> = new Map();
   #pauseTicks = 0;
 
-  constructor(
-    jetstream: JetStream,
-    facts: StreamFacts,
-    matching: (message: StoredMessage) => ReadonlySet<Feed>,
-    log: Log,
-  ) {
+  constructor(jetstream: JetStream, facts: StreamFacts, index: FeedIndex, log: Log) {
     this.#jetstream = jetstream;
     this.#facts = facts;
-    this.#matching = matching;
+    this.#index = index;
     this.#log = log;
   }
 
@@ -191,7 +187,7 @@ export class BacklogCursors {
     }
     if (isCheckpointSubject(message.subject)) return;
     cursor.recent.add(message);
-    for (const feed of this.#matching(message)) {
+    for (const feed of this.#index.matching(message)) {
       if (!this.#spacings.has(feed)) continue;
       cursor.recent.expect(message.sequence);
       feed.owner.grew();

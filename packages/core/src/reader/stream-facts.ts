@@ -44,14 +44,12 @@ export class StreamFacts {
 
   /** Asks the leader for the next message after `above`, and records the gap for {@link isEmpty}. */
   search(above: number, end: number): Promise<void> {
-    const searching =
-      this.#searches.get(above) ??
+    return this.#searches.getOrInsertComputed(above, () =>
       this.#jetstream
         .nextAbove(">", above)
         .then((next = end + 1) => void this.#gaps.set(above, next - 1))
-        .finally(() => this.#searches.delete(above));
-    this.#searches.set(above, searching);
-    return searching;
+        .finally(() => this.#searches.delete(above)),
+    );
   }
 
   forgetGaps(): void {
