@@ -7,6 +7,12 @@ const OTHER_BROKER = "e2e/shovels/faults/other-broker.test.ts";
 const REPLAYS = "e2e/shovels/replays.test.ts";
 
 export const SHOVEL_FAULTS: Faults = {
+  "lost-lead-ends-a-temporary-queue": {
+    patches: [[`${SHOVELS}/runner.ts`, "leads || pump?.needsTemporaryQueue === true", "leads"]],
+    file: "e2e/shovels/faults/lost-lead.test.ts",
+    title: "a former leader forwards what it has collected",
+    failure: "the forwarded messages",
+  },
   "finished-shovel-deletes-its-backlog": {
     patches: [[`${SHOVELS}/own-queues.ts`, "ifEmpty: true", "ifEmpty: false"]],
     file: WAITING,

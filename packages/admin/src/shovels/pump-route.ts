@@ -7,7 +7,10 @@ import type { ShovelledMessage, Stored } from "./unroutable.ts";
 
 type Observed = "trouble" | "check" | "close";
 
-export type PumpSource = Pick<Endpoint, Observed | "backlog" | "loss" | "isUnbound" | "stopTaking">;
+export type PumpSource = Pick<
+  Endpoint,
+  Observed | "backlog" | "loss" | "isUnbound" | "stopTaking" | "isRelieved" | "isExhausted"
+>;
 
 export interface PumpDestination<Outgoing> extends Pick<Endpoint, Observed> {
   /** As in {@link Endpoint}. */

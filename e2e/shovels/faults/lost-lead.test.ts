@@ -1,0 +1,72 @@
+// The gateway that runs the shovels loses its lead while messages wait in a source that would end with the shovel.
+import { afterEach, expect, it } from "vitest";
+import { startProxy } from "../../harness/faults/proxy.ts";
+import { startNats } from "../../harness/nats/server.ts";
+import { releaseAll } from "../../harness/owned.ts";
+import { until } from "../../harness/patience.ts";
+import { define, fromNats, stateOf } from "../call-fixtures.ts";
+import { EVENTS, leaderAndOther, serve } from "../site.ts";
+
+afterEach(releaseAll);
+
+/** It is blocked until the queue `out` is declared. */
+const fromExchange = (uri: string) => ({
+  ...{ "src-uri": `${uri}?heartbeat=0`, "src-exchange": "amq.fanout", "reconnect-delay": 1 },
+  ...{ "dest-uri": "amqp://", "dest-queue": "out", "dest-predeclared": true },
+});
+
+async function publish({ channel }: Awaited<ReturnType<typeof serve>>, text: string): Promise<void> {
+  channel.publish("amq.fanout", "", Buffer.from(text));
+  await channel.waitForConfirms();
+}
+
+it("an outage of NATS loses nothing of another broker's exchange, and a subject's loss stays counted", async () => {
+  const [server, farServer] = await Promise.all([startNats(), startNats()]);
+  const proxy = await startProxy("127.0.0.1", Number(new URL(server.url).port));
+  try {
+    const near = await serve({ NATS_URL: `nats://127.0.0.1:${proxy.port}` });
+    const far = await serve({ NATS_URL: farServer.url });
+    const { http, gateway } = near;
+    await define(http, "far", fromExchange(far.gateway.url), "blocked");
+    await define(http, "subject", fromNats("shop", "out", { ...EVENTS, "dest-predeclared": true }), "blocked");
+    await publish(far, "before");
+    (await server.connect()).publish("shop");
+    await expect.poll(stateOf(http, "subject")).toMatchObject({ pending: 1 });
+    proxy.stall(["to-server", "to-client"]);
+    await until(() => gateway.lines.some(({ msg, shovel }) => shovel === "subject" && msg.includes("has lost")));
+    await publish(far, "during");
+    proxy.stall([]);
+    await until(() => gateway.lines.some(({ msg }) => msg.includes("has a lease again")));
+    await (await near.open()).assertQueue("out");
+    await expect.poll(stateOf(http, "far")).toMatchObject({ state: "running", pending: 0 });
+    await expect.poll(stateOf(http, "subject")).toMatchObject({ state: "running" });
+    expect.soft(await stateOf(http, "subject")(), "the subject's shovel").toMatchObject({ failed: 1 });
+    await expect
+      .poll(() => http.get("queues/%2F/out"), { message: "the forwarded messages" })
+      .toMatchObject({ messages: 2 });
+  } finally {
+    await proxy.close();
+  }
+});
+
+it("a former leader forwards what it has collected from another broker's exchange, and then ends its queue", async () => {
+  const { leader, ...other } = await leaderAndOther({ NATS_URL: (await startNats()).url });
+  const { http, channel, gateway } = other;
+  const sources = () => http.get("exchanges/%2F/amq.fanout/bindings/source");
+  await define(http, "far", fromExchange(gateway.url), "blocked");
+  await publish(other, "before");
+  const [{ destination: former }] = await sources();
+  process.kill(leader.pid, "SIGSTOP");
+  try {
+    await expect.poll(sources).toHaveLength(2);
+  } finally {
+    process.kill(leader.pid, "SIGCONT");
+  }
+  await expect.poll(sources).toHaveLength(1);
+  await publish(other, "after");
+  await channel.assertQueue("out");
+  await until(async () => (await http.ask("GET", `queues/%2F/${former}`)).status === 404);
+  await expect
+    .poll(() => http.get("queues/%2F/out"), { message: "the forwarded messages" })
+    .toMatchObject({ messages: 2 });
+});
