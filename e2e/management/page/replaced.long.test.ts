@@ -1,4 +1,4 @@
-// In a real browser, Unbind, Pause and the edit of a limit spare an object that has replaced the one that was shown.
+// In a real browser, an action spares an object that has replaced the one that was shown.
 import { describe, expect, it } from "vitest";
 import { act, stakeOf, withoutBrowser } from "./browser.ts";
 import { usePageSite } from "./site.ts";
@@ -42,6 +42,48 @@ describe.skipIf(withoutBrowser !== undefined)("the page", () => {
     await put("first");
     const result = await act(await site.open("shovels/%2F"), "Pause the shovel out", {}, () => put("second"));
     expect(result).toContain("Somebody has replaced the shovel out");
+  });
+
+  it.for(["Mute a warning", /^Unmute/])("keeps the mutes of a replaced queue in %s", async (button) => {
+    const declare = async (): Promise<void> => {
+      await site.channel.deleteQueue("quiet");
+      await site.fill("quiet", []);
+      await site.http.ask("PUT", "mutes/%2F/queue/quiet/consumers-missing", { after: 60 });
+    };
+    await declare();
+    const page = await site.open("queues/%2F/quiet/settings");
+    const result = await act(page, button, {}, async () => {
+      await page.locator("dialog[open] [type=submit]:enabled").waitFor();
+      await declare();
+    });
+    expect(result).toContain("Somebody has replaced the queue quiet");
+    expect(await site.http.get("mutes")).toMatchObject([{ name: "quiet", after: 60 }]);
+  });
+
+  it("keeps a mute whose period has changed", async () => {
+    const put = (after: number) => site.http.ask("PUT", "mutes/%2F/exchange/amq.topic/messages-unroutable", { after });
+    await put(60);
+    const page = await site.open("exchanges/%2F/amq.topic/settings");
+    const result = await act(page, /^Unmute/, {}, async () => void (await put(120)));
+    expect(result).toContain("Somebody has replaced the mute");
+  });
+
+  it("adds no rule to a replaced subscription", async () => {
+    const path = "servicebus/news%2FSubscriptions%2Fall";
+    const declare = async (): Promise<void> => {
+      await site.http.ask("DELETE", "servicebus/news");
+      await site.http.ask("PUT", "servicebus/news", { kind: "topic" });
+      await site.http.ask("PUT", path, { kind: "subscription" });
+    };
+    await declare();
+    const result = await act(
+      await site.open(`${path}/routing`),
+      "New rule",
+      { Name: "more", "SQL filter": "a = 1" },
+      declare,
+    );
+    expect(result).toContain("Somebody has replaced the subscription news/Subscriptions/all");
+    expect((await site.http.get(path)).rules).toMatchObject([{ name: "$Default" }]);
   });
 
   it.for([

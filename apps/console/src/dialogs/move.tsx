@@ -69,8 +69,13 @@ export function MoveActions(props: MoveProps): JSX.Element {
     const label = suffix === undefined ? verb : `${verb} ${suffix}`;
     const stake = async (): Promise<Stake> => {
       shown = await countSelected(source, selection);
+      const counted = `${shown.complete ? "" : "at least "}${messages(shown.messages)}`;
+      // A queue can hold dead letters among other messages, which have no origin to return to.
+      const mayBeMixed = verb === "Send back" && !source.isServiceBus && !("origin" in selection);
       return [
-        `At present, this would ${verb.toLowerCase()} ${shown.complete ? "" : "at least "}${messages(shown.messages)}.`,
+        mayBeMixed
+          ? `At present, the selection has ${counted}. Only the dead letters among them are sent back.`
+          : `At present, this would ${verb.toLowerCase()} ${counted}.`,
         !shown.complete && `Only the first ${messages(shown.scanned)} were counted. The action applies to all.`,
         source.isServiceBus &&
           !("looping" in selection) &&

@@ -1,13 +1,14 @@
-/** The muted health warnings, and the dialog that mutes one. */
+/** The muted health warnings, and the dialogs that mute and unmute one. */
 import type { JSX } from "preact";
 import { type Mute, pathOf, send, type Trouble } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import { findIn } from "../api/changes.ts";
+import { checkSame, findIn, watchInstance } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, Table } from "../components/table.tsx";
 import { duration } from "../words.ts";
-import { Action } from "./action.tsx";
-import { Field } from "./fields.tsx";
+import type { Stake } from "./at-stake.ts";
+import { Confirm } from "./confirm.tsx";
+import { Field, type Form } from "./fields.tsx";
 
 const POLL_INTERVAL_MS = 10_000;
 /** The API allows 31 days. */
@@ -30,26 +31,51 @@ export function MuteWarning({ trouble: { kind, labels } }: { readonly trouble: T
   return null;
 }
 
-function MuteAction({
-  of: { vhost, type, name },
-  kind,
-}: {
-  readonly of: MutedObject;
-  readonly kind?: string;
-}): JSX.Element {
+/** A mute ends with its queue, exchange or entity. A client or a pattern has no instance, so this is undefined. */
+function watchObject({ vhost, type, name }: MutedObject): ReturnType<typeof watchInstance> | undefined {
+  if (type === "entity") return watchInstance(`the entity ${name}`, pathOf("servicebus", name));
+  if (type === "queue" || type === "exchange")
+    return watchInstance(`the ${type} ${name}`, pathOf(`${type}s`, vhost, name));
+  return undefined;
+}
+
+function findMute({ vhost, type, name, kind }: Omit<Mute, "after">): Promise<Mute | undefined> {
+  return findIn<Mute>(pathOf("mutes", vhost), { type, name, kind });
+}
+
+async function muteStake(mute: Omit<Mute, "after">): Promise<Stake> {
+  const after = (await findMute(mute))?.after;
+  if (after === undefined) return ["At present, this warning has no such mute."];
+  return [`At present, this warning is muted${after === null ? "" : `, and warns after ${duration(1000 * after)}`}.`];
+}
+
+function MuteAction({ of, kind }: { readonly of: MutedObject; readonly kind?: string }): JSX.Element {
+  const { vhost, type, name } = of;
   const { mutable_warnings: kinds } = useCapabilities();
+  const object = watchObject(of);
+  const read = (form: Form): Omit<Mute, "after"> => ({
+    ...of,
+    kind: form.text("kind"),
+    // Cast: the type of an object does not end with `-pattern` yet.
+    ...(form.text("pattern") !== "" && { type: `${type}-pattern` as Mute["type"], name: form.text("pattern") }),
+  });
   return (
-    <Action
+    <Confirm
       label={kind === undefined ? "Mute a warning" : "Mute"}
-      title={`Mute a warning for the ${type} ${name}`}
+      heading="Mute"
+      what={`a warning for the ${type} ${name}`}
+      stake={async (form) => {
+        await object?.remember();
+        return await muteStake(read(form));
+      }}
       verb="Mute"
       tag="policymaker"
       run={async (form) => {
         const minutes = form.number("minutes");
-        const pattern = form.text("pattern");
-        const [ofType, names] = pattern === "" ? [type, name] : [`${type}-pattern`, pattern];
-        const [muted, after] = [form.text("kind"), minutes === undefined ? null : 60 * minutes];
-        const earlier = await findIn(pathOf("mutes", vhost), { type: ofType, name: names, kind: muted });
+        const after = minutes === undefined ? null : 60 * minutes;
+        const { type: ofType, name: names, kind: muted } = read(form);
+        if (ofType === type) await object?.check();
+        const earlier = await findMute(read(form));
         await send("PUT", pathOf("mutes", vhost, ofType, names, muted), { after });
         const period = after === null ? "" : ` It still warns after ${duration(1000 * after)}.`;
         return `Muted ${muted} for the ${ofType} ${names}.${period}${earlier ? " This replaced its earlier mute." : ""}`;
@@ -69,7 +95,7 @@ function MuteAction({
         hint="Leave it empty to never warn."
       />
       <p>A muted warning raises no alert, and does not count for the status.</p>
-    </Action>
+    </Confirm>
   );
 }
 
@@ -108,17 +134,32 @@ const PLACE: readonly Column<Mute>[] = [
 const COLUMNS: readonly Column<Mute>[] = [
   { title: "Warning", cell: ({ kind }) => kind },
   { title: "Warns after", cell: ({ after }) => (after === null ? "never" : duration(1000 * after)) },
-  actionsColumn(({ vhost, type, name, kind }) => (
-    <Action
+  actionsColumn((mute) => <Unmute mute={mute} />),
+];
+
+function Unmute({ mute }: { readonly mute: Mute }): JSX.Element {
+  const { vhost, type, name, kind, after } = mute;
+  const what = `${kind} for the ${type} ${name}`;
+  const object = watchObject(mute);
+  return (
+    <Confirm
       label="Unmute"
-      name={`Unmute ${kind} for the ${type} ${name}`}
-      title={`Unmute ${kind} for the ${type} ${name}`}
+      name={`Unmute ${what}`}
+      what={what}
+      stake={async () => {
+        await object?.remember();
+        return await muteStake(mute);
+      }}
+      check={async () => {
+        await object?.check();
+        checkSame(`the mute of ${what}`, { after }, await findMute(mute));
+      }}
       verb="Unmute"
       tag="policymaker"
       run={async () => {
         await send("DELETE", pathOf("mutes", vhost, type, name, kind));
-        return `Unmuted ${kind} for the ${type} ${name}.`;
+        return `Unmuted ${what}.`;
       }}
     />
-  )),
-];
+  );
+}

@@ -102,7 +102,14 @@ export function EditEntity({ entity }: { readonly entity: EntityDetails }): JSX.
   );
 }
 
-export function EditRule({ subscription, rule }: { readonly subscription: string; readonly rule?: Rule }): JSX.Element {
+interface EditRuleProps {
+  readonly subscription: string;
+  readonly rule?: Rule;
+  /** Rejects if another subscription has taken the name of the one that the page has shown. */
+  readonly check: () => Promise<void>;
+}
+
+export function EditRule({ subscription, rule, check }: EditRuleProps): JSX.Element {
   const title = rule === undefined ? "New rule" : `Edit the rule ${rule.name}`;
   return (
     <Confirm
@@ -111,6 +118,7 @@ export function EditRule({ subscription, rule }: { readonly subscription: string
       heading={rule === undefined ? "New" : "Edit"}
       what={`${rule === undefined ? "rule" : `the rule ${rule.name}`} of ${subscription}`}
       stake={() => ruleStake(subscription, rule?.name ?? "", /* isDeletion */ false)}
+      check={check}
       verb="Save"
       tag="administrator"
       run={async (form) => {

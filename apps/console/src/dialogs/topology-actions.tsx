@@ -1,7 +1,8 @@
 /** The dialogs that declare queues and exchanges, bind them, and publish. */
 import type { JSX } from "preact";
-import { type Binding, get, pathOf, send } from "../api/api.ts";
-import { checkInstance, checkUnchanged, find, findIn, type Instance } from "../api/changes.ts";
+import { type Binding, pathOf, send } from "../api/api.ts";
+import { checkUnchanged, find, findIn, watchInstance } from "../api/changes.ts";
+import { json } from "../words.ts";
 import { Action } from "./action.tsx";
 import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
@@ -103,23 +104,24 @@ export function Bind({ vhost, source, queue }: { vhost: string; source?: string;
 export function Unbind({ vhost, binding }: { readonly vhost: string; readonly binding: Binding }): JSX.Element | null {
   const { source, destination, destination_type: type, routing_key: key, properties_key: id } = binding;
   if (source === "") return null;
-  const ends = [
-    { what: `the exchange ${source}`, path: pathOf("exchanges", vhost, source) },
-    { what: `the ${type} ${destination}`, path: pathOf(`${type}s`, vhost, destination) },
-  ];
   // A binding has no instance of its own, so the dialog remembers those of its ends at the first count.
-  let shown: readonly Instance[] | undefined;
+  const ends = [
+    watchInstance(`the exchange ${source}`, pathOf("exchanges", vhost, source)),
+    watchInstance(`the ${type} ${destination}`, pathOf(`${type}s`, vhost, destination)),
+  ];
+  // Several bindings of a headers exchange can differ only in their arguments.
+  const args = json(binding.arguments) && ` with the arguments ${json(binding.arguments)}`;
   return (
     <Confirm
       label="Unbind"
-      name={`Unbind ${destination} from ${source} for the key ${key}`}
+      name={`Unbind ${destination} from ${source} for the key ${key}${args}`}
       what={`${destination} from ${source}`}
       stake={async () => {
-        shown ??= await Promise.all(ends.map(({ path }) => get<Instance>(`${path}?columns=instance`)));
+        await Promise.all(ends.map((end) => end.remember()));
         return await bindingStake(vhost, binding);
       }}
       check={async () => {
-        await Promise.all(ends.map(({ what, path }, at) => shown?.[at] && checkInstance(what, path, shown[at])));
+        await Promise.all(ends.map((end) => end.check()));
       }}
       verb="Unbind"
       needs={[
@@ -133,7 +135,7 @@ export function Unbind({ vhost, binding }: { readonly vhost: string; readonly bi
       }}
     >
       <p>
-        The {type} will no longer receive messages through the binding key “{key}”.
+        The {type} will no longer receive messages through the binding key “{key}”{args}.
       </p>
     </Confirm>
   );

@@ -2,7 +2,7 @@
  * What is at stake when a policy is saved or deleted, or when definitions are imported. The gateway's preview says how
  * each queue's settings would change, and this file only puts that into words.
  */
-import { get, type ImportPreview, type PolicyEffect, pathOf, send } from "../../api/api.ts";
+import { type Exchange, get, type ImportPreview, type PolicyEffect, pathOf, send } from "../../api/api.ts";
 import { duration, messages, plural } from "../../words.ts";
 import type { Line, Stake } from "../at-stake.ts";
 import { describeCount, heldIn, naming } from "./shared.ts";
@@ -95,14 +95,32 @@ function successions(list: PolicyList, name: string, queues: Effects): readonly 
 const describeQueues = (queues: Effects): string =>
   `${plural(queues.length, "queue")} with ${describeCount(heldIn(queues))}`;
 
+/** Names the exchanges whose alternate exchange comes from the stored policy of that name. */
+async function alternatesOf(list: PolicyList, { vhost, name }: Policy): Promise<Line> {
+  if (list !== "policies") return false;
+  const all = await get<readonly Exchange[]>(
+    `${pathOf("exchanges", vhost)}?columns=name,policy,alternate_exchange,arguments`,
+  );
+  return naming(
+    "These exchanges now have their alternate exchange from it",
+    all.filter(
+      (each) =>
+        each.policy === name && each.alternate_exchange !== undefined && !("alternate-exchange" in each.arguments),
+    ),
+  );
+}
+
+const ONLY_EXCHANGES = "It applies only to exchanges.";
+
 export async function policyStake(list: PolicyList, typed: Policy): Promise<Stake> {
   if (typed.pattern === "" || Object.keys(typed.definition).length === 0)
     return ["Enter a pattern and a definition to see their effect."];
   const policy = { ...typed, name: typed.name || "(unnamed)" };
-  const queues = await preview(list, policy, policy);
+  const [queues, alternates] = await Promise.all([preview(list, policy, policy), alternatesOf(list, policy)]);
   const governed = queues.filter(({ after }) => after[FIELDS[list]] === policy.name);
   return [
-    `At present, it would apply to ${describeQueues(governed)}.`,
+    policy["apply-to"] === "exchanges" ? ONLY_EXCHANGES : `At present, it would apply to ${describeQueues(governed)}.`,
+    alternates,
     ...successions(list, policy.name, queues),
     ...losses(queues),
   ];
@@ -115,9 +133,10 @@ export async function comingExpiries(list: PolicyList, policy: Policy): Promise<
 }
 
 export async function policyRemovalStake(list: PolicyList, policy: Policy): Promise<Stake> {
-  const queues = await preview(list, policy);
+  const [queues, alternates] = await Promise.all([preview(list, policy), alternatesOf(list, policy)]);
   return [
-    `At present, it applies to ${describeQueues(queues)}.`,
+    policy["apply-to"] === "exchanges" ? ONLY_EXCHANGES : `At present, it applies to ${describeQueues(queues)}.`,
+    alternates,
     ...successions(list, policy.name, queues),
     ...losses(queues),
   ];

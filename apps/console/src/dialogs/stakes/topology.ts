@@ -123,6 +123,7 @@ export async function bindingStake(
     get<Page<Binding>>(`${path}/bindings/source?page=1&page_size=1`),
     get<readonly Binding[]>(pathOf("bindings", vhost, "e", source, type.charAt(0), destination)),
   ]);
+  const { messages: delayed, complete } = exchange.type === "x-delayed-message" ? await delayedFor(path) : NONE_DELAYED;
   const isUnrouted = exchange.alternate_exchange === undefined;
   return [
     `The ${type} would keep ${plural(Math.max(0, between.length - 1), "other binding")} to this exchange.`,
@@ -133,6 +134,8 @@ export async function bindingStake(
       !exchange.auto_delete &&
       isUnrouted &&
       "This is the exchange's last binding, so it would route to no queue.",
+    (delayed > 0 || !complete) &&
+      `The exchange holds ${complete ? "" : "at least "}${plural(delayed, "delayed message")}. Those that match no binding when they are due will be dropped.`,
   ];
 }
 
@@ -146,11 +149,12 @@ export async function outletStake(vhost: string, name: string): Promise<Stake> {
 }
 
 export async function vhostStake(vhost: string): Promise<Stake> {
-  const [queues, outlets, exchanges, connections, shovels] = await Promise.all([
+  const [queues, outlets, exchanges, connections, ownShovels, shovels] = await Promise.all([
     queuesIn(vhost),
     get<readonly Outlet[]>(pathOf("outlets", vhost)),
     get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,type`),
     get<readonly Connection[]>(`${pathOf("vhosts", vhost, "connections")}?columns=name`),
+    get<readonly { readonly name: string }[]>(pathOf("shovels", vhost)),
     shovelsWith((end) => end.vhost === vhost),
   ]);
   const unread = outlets.reduce(
@@ -165,6 +169,7 @@ export async function vhostStake(vhost: string): Promise<Stake> {
     `It has ${plural(queues.length, "queue")} and ${plural(connections.length, "connection")}.`,
     naming("The delayed messages of these exchanges would be deleted too", delaying),
     naming("The messages that wait for a retry or a delivery time in these queues would be deleted too", quorum),
+    naming("It would delete these shovels", ownShovels),
     naming("These shovels use it", shovels),
   ];
 }
