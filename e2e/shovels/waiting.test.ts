@@ -168,6 +168,21 @@ describe("src-start-time", () => {
     expect(await drain(channel, name)).toEqual([]);
   });
 
+  it("in the future counts no event as pending while the shovel is blocked", async () => {
+    const { name } = await declare();
+    const stream = { "src-stream": name, "src-consumer": "c", "src-start-time": "2200-01-01T00:00:00Z" };
+    await (await site.streams()).add({ name, subjects: [`${name}.>`] });
+    const { consumers } = await site.client().jetstreamManager();
+    const value = fromNats(`${name}.>`, `${name}-missing`, { ...EVENTS, ...stream, "dest-predeclared": true });
+    await define(http(), name, value, "blocked");
+    await site.client().publish(`${name}.k`, "early");
+    await expect.poll(() => consumers.info(name, "c")).toMatchObject({ num_pending: 1 });
+    // An edited shovel has counted its backlog by the time it is blocked.
+    await http().ask("PUT", `parameters/shovel/%2F/${name}`, { value: { ...value, "dest-queue": `${name}-absent` } });
+    await expect.poll(stateOf(http(), name)).toMatchObject({ reason: expect.stringContaining("-absent") });
+    expect(await stateOf(http(), name)()).toMatchObject({ state: "blocked", pending: 0 });
+  });
+
   it.for(["2027-02-31T12:00:00Z", "9999-01-01T00:00:00Z", "1500-01-01T00:00:00Z", "2027-01-01 12:00:00+01"])(
     "cannot be %s",
     async (time) => {
