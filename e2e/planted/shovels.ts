@@ -11,7 +11,7 @@ export const SHOVEL_FAULTS: Faults = {
     patches: [[`${SHOVELS}/runner.ts`, "leads || pump?.needsTemporaryQueue === true", "leads"]],
     file: "e2e/shovels/faults/lost-lead.test.ts",
     title: "a former leader forwards what it has collected",
-    failure: "the forwarded messages",
+    failure: "the messages that both leaders hold",
   },
   "finished-shovel-deletes-its-backlog": {
     patches: [[`${SHOVELS}/own-queues.ts`, "ifEmpty: true", "ifEmpty: false"]],

@@ -64,6 +64,9 @@ it("a former leader forwards what it has collected from another broker's exchang
   }
   await expect.poll(sources).toHaveLength(1);
   await publish(other, "after");
+  await expect
+    .poll(stateOf(http, "far"), { message: "the messages that both leaders hold" })
+    .toMatchObject({ state: "blocked", pending: 2 });
   await channel.assertQueue("out");
   await until(async () => (await http.ask("GET", `queues/%2F/${former}`)).status === 404);
   await expect
