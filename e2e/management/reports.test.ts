@@ -174,7 +174,7 @@ it("previews a policy without storing it, and refuses a pattern that would take 
     const policy = JSON.stringify({ pattern, "apply-to": "queues", definition: { "max-length": 1 } });
     return http.ask("GET", `policies/%2F/tried/preview?${new URLSearchParams({ policy })}`);
   };
-  expect((await preview("^a+!$")).body).toMatchObject([
+  expect((await preview("^a+!$")).body.queues).toMatchObject([
     { name: queue, messages_ready: 3, before: { max_length: 5 }, after: { policy: "tried", max_length: 1 } },
   ]);
   expect(await ready(queue)).toBe(3);

@@ -21,7 +21,9 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
     await expect.poll(async () => (await site.channel.checkQueue("mixed")).messageCount).toBe(4);
     const text = await read("queues/%2F/mixed/messages", "Send back all");
     expect(text).not.toContain("would send back 4");
-    expect(text).toContain("the selection has 4 messages. Only the dead letters among them are sent back.");
+    expect(text).toContain(
+      "would send back 1 message.The selection has 4 messages. Only the dead letters among them are sent back.",
+    );
   });
 
   it("names the arguments of a binding whose key another binding shares", async () => {
@@ -46,7 +48,7 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
     const policy = { pattern: "^orders$", "apply-to": "exchanges", definition: { "alternate-exchange": "amq.fanout" } };
     await site.http.ask("PUT", "policies/%2F/spare", policy);
     const text = await read("policies/%2F", `${verb} the policy spare`);
-    expect(text).toContain("These exchanges now have their alternate exchange from it: orders.");
+    expect(text).toContain("to these exchanges: orders.");
     expect(text).not.toContain("0 queues");
   });
 

@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Capabilities } from "../api/api.ts";
 import { isPermitted, type Need, useCapabilities } from "../api/capabilities.ts";
 import { currentView, type Dialog, OpenDialog, type Opened } from "./open-dialog.tsx";
+import { type Owner, watchOwner } from "./owners.ts";
 
 export interface ActionProps extends Dialog {
   readonly label: string;
@@ -14,6 +15,8 @@ export interface ActionProps extends Dialog {
   readonly tag?: string;
   /** The user needs all of these rights. */
   readonly needs?: readonly Need[];
+  /** The action is refused if one of these objects is replaced while the dialog is open. */
+  readonly owners?: readonly Owner[];
 }
 
 let open: (dialog: Dialog, capabilities: Capabilities) => void = () => undefined;
@@ -24,17 +27,26 @@ export function Action(props: Omit<ActionProps, "isDestructive" | "stake">): JSX
 }
 
 /** Absent on a read-only page, and for a user who lacks the tag or the right. */
-export function DialogButton({ label, name, tag, needs, isPrimary, ...dialog }: ActionProps): JSX.Element | null {
+export function DialogButton(props: ActionProps): JSX.Element | null {
+  const { label, name, tag, needs, owners = [], isPrimary, ...dialog } = props;
   const capabilities = useCapabilities();
   const { read_only: isReadOnly, tags } = capabilities;
   if (isReadOnly || (tag !== undefined && !tags.includes(tag) && !tags.includes("administrator"))) return null;
   if (needs?.some((need) => !isPermitted(capabilities, need))) return null;
+  const show = (): void => {
+    const checks = owners.map(watchOwner);
+    const run: Dialog["run"] = async (form, running) => {
+      await Promise.all(checks.map((check) => check(form)));
+      return await dialog.run(form, running);
+    };
+    open({ ...dialog, run }, capabilities);
+  };
   return (
     <button
       type="button"
       class={dialog.isDestructive ? "danger" : isPrimary ? "primary" : undefined}
       aria-label={name}
-      onClick={() => open(dialog, capabilities)}
+      onClick={show}
     >
       {label}
     </button>

@@ -31,7 +31,7 @@ export function Confirm({ what, heading, check, run, ...action }: ConfirmProps):
   );
 }
 
-interface RemoveProps extends Pick<ConfirmProps, "what" | "stake" | "check" | "next" | "tag" | "needs"> {
+interface RemoveProps extends Pick<ConfirmProps, "what" | "stake" | "check" | "next" | "tag" | "needs" | "owners"> {
   readonly path: string;
   /** The fields that the page has shown, of an object that changes only when it is edited. It replaces `check`. */
   readonly shown?: object;

@@ -1,7 +1,13 @@
 /** The actions that send messages back, move them elsewhere or delete them, with a progress bar. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { get, type MoveProgress as Progress, postWithProgress, type SelectionCount } from "../api/api.ts";
+import {
+  type DeadLetterGroups,
+  get,
+  type MoveProgress as Progress,
+  postWithProgress,
+  type SelectionCount,
+} from "../api/api.ts";
 import { isPermitted, type Need, useCapabilities } from "../api/capabilities.ts";
 import { count, messages } from "../words.ts";
 import type { Stake } from "./at-stake.ts";
@@ -46,6 +52,25 @@ export function countSelected({ path }: Source, selection: Selection): Promise<S
   );
 }
 
+/** Each origin costs a search of its own when the selection has a filter. */
+const MAX_COUNTED_ORIGINS = 10;
+
+/** Says how many of the selected messages are dead letters. */
+async function describeDead(source: Source, selection: Selection): Promise<string> {
+  const { groups, complete } = await get<DeadLetterGroups>(`${source.path}/dead-letters`);
+  const atLeast = (isComplete: boolean): string => (isComplete ? "" : "at least ");
+  if (Object.keys(selection).length === 0)
+    return atLeast(complete) + messages(groups.reduce((sum, each) => sum + each.count, 0));
+  const origins = [...new Set(groups.map(({ origin }) => origin))];
+  const counts = await Promise.all(
+    origins.slice(0, MAX_COUNTED_ORIGINS).map((origin) => countSelected(source, { ...selection, origin })),
+  );
+  return (
+    atLeast(complete && counts.length === origins.length) +
+    messages(counts.reduce((sum, each) => sum + each.messages, 0))
+  );
+}
+
 interface MoveProps {
   readonly source: Source;
   readonly selection: Selection;
@@ -72,10 +97,10 @@ export function MoveActions(props: MoveProps): JSX.Element {
       const counted = `${shown.complete ? "" : "at least "}${messages(shown.messages)}`;
       // A queue can hold dead letters among other messages, which have no origin to return to.
       const mayBeMixed = verb === "Send back" && !source.isServiceBus && !("origin" in selection);
+      const affected = mayBeMixed ? await describeDead(source, selection) : counted;
       return [
-        mayBeMixed
-          ? `At present, the selection has ${counted}. Only the dead letters among them are sent back.`
-          : `At present, this would ${verb.toLowerCase()} ${counted}.`,
+        `At present, this would ${verb.toLowerCase()} ${affected}.`,
+        affected !== counted && `The selection has ${counted}. Only the dead letters among them are sent back.`,
         !shown.complete && `Only the first ${messages(shown.scanned)} were counted. The action applies to all.`,
         source.isServiceBus &&
           !("looping" in selection) &&

@@ -35,6 +35,7 @@ export function CreateEntity({ topic }: { readonly topic?: string }): JSX.Elemen
       label={title}
       title={title}
       verb="Create"
+      owners={topic === undefined ? [] : [{ kind: "topic", path: pathOf("servicebus", topic), name: topic }]}
       isPrimary
       tag="administrator"
       run={async (form) => {
@@ -204,6 +205,7 @@ export function Send({ name }: { readonly name: string }): JSX.Element {
       isPrimary
       title={`Send to ${name}`}
       verb="Send"
+      owners={[{ kind: "entity", path: pathOf("servicebus", name), name }]}
       tag="administrator"
       run={async (form) => {
         const answer = await send("POST", pathOf("servicebus", name, "send"), {

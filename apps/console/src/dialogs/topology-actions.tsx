@@ -1,4 +1,5 @@
 /** The dialogs that declare queues and exchanges, bind them, and publish. */
+
 import type { JSX } from "preact";
 import { type Binding, pathOf, send } from "../api/api.ts";
 import { checkUnchanged, find, findIn, watchInstance } from "../api/changes.ts";
@@ -8,6 +9,7 @@ import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field } from "./fields.tsx";
 import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, MESSAGE_PROPERTIES, QUEUE_ARGUMENTS } from "./keys.ts";
+import { type Owner, vhostNamed } from "./owners.ts";
 import { bindingStake } from "./stakes/topology.ts";
 
 const EXCHANGE_TYPES = ["direct", "topic", "fanout", "headers", "x-consistent-hash", "x-delayed-message"];
@@ -19,6 +21,7 @@ export function DeclareQueue({ vhost }: { readonly vhost: string }): JSX.Element
       isPrimary
       title="Declare a queue"
       verb="Declare"
+      owners={[vhostNamed(vhost)]}
       needs={[[vhost, "configure"]]}
       run={async (form) => {
         const type = form.text("type") === "default" ? {} : { "x-queue-type": form.text("type") };
@@ -48,6 +51,7 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
       isPrimary
       title="Declare an exchange"
       verb="Declare"
+      owners={[vhostNamed(vhost)]}
       needs={[[vhost, "configure"]]}
       run={async (form) => {
         const path = pathOf("exchanges", vhost, form.text("name"));
@@ -72,6 +76,12 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
   );
 }
 
+/** The queue if there is one, and otherwise the exchange. */
+function endOf(vhost: string, exchange: string, queue: string | undefined): Owner {
+  const [kind, name] = queue === undefined ? ["exchange", exchange] : ["queue", queue];
+  return { kind, path: pathOf(`${kind}s`, vhost, name), name };
+}
+
 /** One end of the binding is given, and the dialog asks for the other. */
 export function Bind({ vhost, source, queue }: { vhost: string; source?: string; queue?: string }): JSX.Element {
   return (
@@ -79,6 +89,7 @@ export function Bind({ vhost, source, queue }: { vhost: string; source?: string;
       label="Add binding"
       title={queue === undefined ? `Bind to the exchange ${source}` : `Bind the queue ${queue}`}
       verb="Bind"
+      owners={[endOf(vhost, source ?? "", queue)]}
       needs={[
         [vhost, "write", queue],
         [vhost, "read", source],
@@ -149,6 +160,7 @@ export function Publish({ vhost, exchange, queue }: { vhost: string; exchange: s
       isPrimary
       title={`Publish to ${queue ?? exchange}`}
       verb="Publish"
+      owners={[endOf(vhost, exchange, queue)]}
       needs={[[vhost, "write", exchange]]}
       run={async (form) => {
         const [headers, properties] = [form.object("headers"), form.object("properties")];

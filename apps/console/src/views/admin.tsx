@@ -10,6 +10,7 @@ import { actionsColumn, type Column, LiveTable, Section, Table } from "../compon
 import { Action } from "../dialogs/action.tsx";
 import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Checks, Field } from "../dialogs/fields.tsx";
+import { CHOSEN_OWNERS, userNamed, vhostNamed } from "../dialogs/owners.ts";
 import { accessStake, revocationStake } from "../dialogs/stakes/clients.ts";
 import { vhostStake } from "../dialogs/stakes/topology.ts";
 import { linkTo } from "../route.ts";
@@ -84,6 +85,7 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
           what={`the access of ${each.user} to ${each.vhost}`}
           path={pathOf("permissions", each.vhost, each.user)}
           shown={each}
+          owners={[userNamed(each.user), vhostNamed(each.vhost)]}
           stake={() => revocationStake(each.user, each.vhost)}
         />
       </div>
@@ -173,6 +175,7 @@ function EditPermission({ permission, ...choices }: EditPermissionProps): JSX.El
       heading={permission === undefined ? "Grant" : "Edit"}
       what={permission === undefined ? "access" : `the access of ${permission.user} to ${permission.vhost}`}
       stake={(form) => accessStake(form.text("user"), form.text("vhost"))}
+      owners={CHOSEN_OWNERS}
       verb="Save"
       tag="administrator"
       run={async (form) => {

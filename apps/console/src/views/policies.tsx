@@ -10,6 +10,7 @@ import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Entries } from "../dialogs/entries.tsx";
 import { Field, type Form } from "../dialogs/fields.tsx";
 import { OPERATOR_POLICY_KEYS, POLICY_KEYS } from "../dialogs/keys.ts";
+import { vhostNamed } from "../dialogs/owners.ts";
 import {
   comingExpiries,
   type Policy,
@@ -60,6 +61,7 @@ function PolicyTable({ route, ...kind }: Kind & { readonly route: Route }): JSX.
           what={`the ${noun} ${policy.name}`}
           path={pathOf(list, policy.vhost, policy.name)}
           shown={policy}
+          owners={[vhostNamed(policy.vhost)]}
           stake={() => policyRemovalStake(list, policy)}
           tag={tag}
         />
@@ -111,6 +113,7 @@ function EditPolicy({ kind, policy }: { readonly kind: Kind; readonly policy?: P
       what={policy === undefined ? noun : `the ${noun} ${policy.name}`}
       stake={async (form) => policyStake(list, read(form))}
       verb="Save"
+      owners={[vhostNamed(vhost)]}
       isPrimary={policy === undefined && !kind.isOperator}
       tag={tag}
       run={async (form) => {

@@ -1,4 +1,5 @@
 /** The administrators' tables and forms for limits and topic permissions. */
+
 import type { JSX } from "preact";
 import { pathOf } from "../api/api.ts";
 import { checkSame, checkUnchanged, find, save } from "../api/changes.ts";
@@ -6,12 +7,13 @@ import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, LiveTable, Section } from "../components/table.tsx";
 import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Field } from "../dialogs/fields.tsx";
+import { CHOSEN_OWNERS, userNamed, vhostNamed } from "../dialogs/owners.ts";
 import { accessStake, limitStake } from "../dialogs/stakes/clients.ts";
 import { count } from "../words.ts";
 
 const LIMITS = {
-  vhost: { title: "Virtual host", names: ["max-connections", "max-queues"] },
-  user: { title: "User", names: ["max-connections", "max-channels"] },
+  vhost: { title: "Virtual host", names: ["max-connections", "max-queues"], named: vhostNamed },
+  user: { title: "User", names: ["max-connections", "max-channels"], named: userNamed },
 } as const;
 
 type Kind = keyof typeof LIMITS;
@@ -48,6 +50,7 @@ export function Limits({ kind, owners }: LimitsProps): JSX.Element {
           tag="administrator"
           stake={() => limitStake(kind, limit.owner, limit.name)}
           shown={{ value: limit.value }}
+          owners={[LIMITS[kind].named(limit.owner)]}
         />
       </div>
     )),
@@ -67,6 +70,7 @@ function EditLimit({ kind, owners, limit }: LimitsProps & { readonly limit?: Lim
       label={limit === undefined ? title : "Edit"}
       name={title}
       heading={limit === undefined ? "Limit" : "Edit"}
+      owners={[LIMITS[kind].named((form) => form.text("owner"))]}
       what={limit === undefined ? `a ${owner.toLowerCase()}` : `${limit.name} of ${limit.owner}`}
       stake={async (form) => [
         ...(await limitStake(kind, form.text("owner"), form.text("name"))),
@@ -118,6 +122,7 @@ const TOPIC_COLUMNS: readonly Column<TopicPermission>[] = [
           <Remove
             what={describe(each)}
             path={pathOf("topic-permissions", each.vhost, each.user, each.exchange)}
+            owners={[userNamed(each.user), vhostNamed(each.vhost)]}
             stake={() => accessStake(each.user, each.vhost)}
             check={async () => {
               const all = await find<readonly TopicPermission[]>(pathOf("topic-permissions", each.vhost, each.user));
@@ -162,6 +167,7 @@ function EditTopicPermission({
       heading={permission === undefined ? "Restrict" : "Edit"}
       what={permission === undefined ? "routing keys" : describe(permission)}
       stake={(form) => accessStake(form.text("user"), form.text("vhost"))}
+      owners={CHOSEN_OWNERS}
       verb="Save"
       tag="administrator"
       run={async (form) => {

@@ -18,6 +18,7 @@ import {
   type Keys,
   SHOVEL_KEYS,
 } from "../dialogs/keys.ts";
+import { vhostNamed } from "../dialogs/owners.ts";
 import { PauseShovel } from "../dialogs/pause.tsx";
 import { parseLocalUri } from "../dialogs/stakes/shared.ts";
 import { shovelStake, sourceLine } from "../dialogs/stakes/shovels.ts";
@@ -249,6 +250,7 @@ function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: strin
       what={kind.label.replace("New ", "")}
       stake={async (form) => [(await sourceLine(read(form))) ?? "The source is no existing queue of this broker."]}
       verb="Start"
+      owners={[vhostNamed(vhost)]}
       tag={kind.tag}
       run={async (form) => {
         const name = form.text("name");

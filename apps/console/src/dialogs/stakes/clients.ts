@@ -61,7 +61,16 @@ export async function connectionStake(name: string): Promise<Stake> {
 /** For the deletion of a user, or of its access to one virtual host. */
 export async function revocationStake(user: string, vhost?: string): Promise<Stake> {
   const shovels = await shovelsWith((end) => end.user === user && (vhost ?? end.vhost) === end.vhost);
-  return [...(await closing(await connectionsOf(user, vhost), vhost)), naming("These shovels would stop", shovels)];
+  const granted =
+    vhost === undefined ? await get<readonly { readonly vhost: string }[]>(pathOf("users", user, "permissions")) : [];
+  return [
+    ...(await closing(await connectionsOf(user, vhost), vhost)),
+    naming("These shovels would stop", shovels),
+    naming(
+      "It would delete the user's access to these virtual hosts",
+      granted.map((each) => ({ name: each.vhost })),
+    ),
+  ];
 }
 
 /** For a change of a user's password, tags or rights, which closes no connection. */

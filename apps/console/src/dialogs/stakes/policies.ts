@@ -2,7 +2,7 @@
  * What is at stake when a policy is saved or deleted, or when definitions are imported. The gateway's preview says how
  * each queue's settings would change, and this file only puts that into words.
  */
-import { type Exchange, get, type ImportPreview, type PolicyEffect, pathOf, send } from "../../api/api.ts";
+import { get, type ImportPreview, type PolicyEffect, type PolicyPreview, pathOf, send } from "../../api/api.ts";
 import { duration, messages, plural } from "../../words.ts";
 import type { Line, Stake } from "../at-stake.ts";
 import { describeCount, heldIn, naming } from "./shared.ts";
@@ -26,7 +26,7 @@ type Limit = "expires" | "message_ttl" | "max_age" | "max_length" | "max_bytes";
 const FIELDS = { policies: "policy", "operator-policies": "operator_policy" } as const;
 
 /** Without `saved`, it previews the deletion. */
-function preview(list: PolicyList, { vhost, name }: Policy, saved?: Policy): Promise<Effects> {
+function preview(list: PolicyList, { vhost, name }: Policy, saved?: Policy): Promise<PolicyPreview> {
   const query = saved === undefined ? "" : `?${new URLSearchParams({ policy: JSON.stringify(saved) })}`;
   return get(`${pathOf(list, vhost, name, "preview")}${query}`);
 }
@@ -95,17 +95,15 @@ function successions(list: PolicyList, name: string, queues: Effects): readonly 
 const describeQueues = (queues: Effects): string =>
   `${plural(queues.length, "queue")} with ${describeCount(heldIn(queues))}`;
 
-/** Names the exchanges whose alternate exchange comes from the stored policy of that name. */
-async function alternatesOf(list: PolicyList, { vhost, name }: Policy): Promise<Line> {
-  if (list !== "policies") return false;
-  const all = await get<readonly Exchange[]>(
-    `${pathOf("exchanges", vhost)}?columns=name,policy,alternate_exchange,arguments`,
-  );
-  return naming(
-    "These exchanges now have their alternate exchange from it",
-    all.filter(
-      (each) =>
-        each.policy === name && each.alternate_exchange !== undefined && !("alternate-exchange" in each.arguments),
+/** Names the exchanges whose alternate exchange would change. */
+function alternates(exchanges: PolicyPreview["exchanges"]): readonly Line[] {
+  const changed = exchanges.filter(({ before, after }) => before.alternate !== after.alternate);
+  return [...new Set(changed.map(({ after }) => after.alternate))].map((alternate) =>
+    naming(
+      alternate === undefined
+        ? "These exchanges would lose their alternate exchange"
+        : `The alternate exchange would become ${alternate} for`,
+      changed.filter(({ after }) => after.alternate === alternate),
     ),
   );
 }
@@ -116,11 +114,15 @@ export async function policyStake(list: PolicyList, typed: Policy): Promise<Stak
   if (typed.pattern === "" || Object.keys(typed.definition).length === 0)
     return ["Enter a pattern and a definition to see their effect."];
   const policy = { ...typed, name: typed.name || "(unnamed)" };
-  const [queues, alternates] = await Promise.all([preview(list, policy, policy), alternatesOf(list, policy)]);
+  const { queues, exchanges } = await preview(list, policy, policy);
   const governed = queues.filter(({ after }) => after[FIELDS[list]] === policy.name);
   return [
     policy["apply-to"] === "exchanges" ? ONLY_EXCHANGES : `At present, it would apply to ${describeQueues(governed)}.`,
-    alternates,
+    naming(
+      "It would apply to these exchanges",
+      exchanges.filter(({ after }) => after.policy === policy.name),
+    ),
+    ...alternates(exchanges),
     ...successions(list, policy.name, queues),
     ...losses(queues),
   ];
@@ -128,15 +130,16 @@ export async function policyStake(list: PolicyList, typed: Policy): Promise<Stak
 
 /** The sentences on expiry that follow the result of a save, with a leading space. The save reports a refusal. */
 export async function comingExpiries(list: PolicyList, policy: Policy): Promise<string> {
-  const lines = expiries(await preview(list, policy, policy).catch(() => []));
+  const lines = expiries((await preview(list, policy, policy).catch(() => undefined))?.queues ?? []);
   return lines.map((line) => ` ${line}`).join("");
 }
 
 export async function policyRemovalStake(list: PolicyList, policy: Policy): Promise<Stake> {
-  const [queues, alternates] = await Promise.all([preview(list, policy), alternatesOf(list, policy)]);
+  const { queues, exchanges } = await preview(list, policy);
   return [
     policy["apply-to"] === "exchanges" ? ONLY_EXCHANGES : `At present, it applies to ${describeQueues(queues)}.`,
-    alternates,
+    naming("It applies to these exchanges", exchanges),
+    ...alternates(exchanges),
     ...successions(list, policy.name, queues),
     ...losses(queues),
   ];
@@ -144,13 +147,16 @@ export async function policyRemovalStake(list: PolicyList, policy: Policy): Prom
 
 export async function importStake(file: Blob): Promise<Stake> {
   if (file.size === 0) return ["Choose a file to see what it would replace."];
-  const { replaced, queues } = (await (await send("POST", "definitions-preview", file)).json()) as ImportPreview;
+  const { replaced, queues, exchanges } = (await (
+    await send("POST", "definitions-preview", file)
+  ).json()) as ImportPreview;
   return [
     `At present, this would replace ${plural(replaced.length, "item")}.`,
     naming(
       "The file differs in",
       replaced.map((name) => ({ name })),
     ),
+    ...alternates(exchanges),
     ...losses(queues),
   ];
 }

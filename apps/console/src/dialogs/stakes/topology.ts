@@ -118,10 +118,11 @@ export async function bindingStake(
   { source, destination, destination_type: type }: Binding,
 ): Promise<Stake> {
   const path = pathOf("exchanges", vhost, source);
-  const [exchange, { total_count: total }, between] = await Promise.all([
+  const [exchange, { total_count: total }, between, queues] = await Promise.all([
     get<Exchange>(path),
     get<Page<Binding>>(`${path}/bindings/source?page=1&page_size=1`),
     get<readonly Binding[]>(pathOf("bindings", vhost, "e", source, type.charAt(0), destination)),
+    queuesIn(vhost),
   ]);
   const { messages: delayed, complete } = exchange.type === "x-delayed-message" ? await delayedFor(path) : NONE_DELAYED;
   const isUnrouted = exchange.alternate_exchange === undefined;
@@ -136,6 +137,11 @@ export async function bindingStake(
       "This is the exchange's last binding, so it would route to no queue.",
     (delayed > 0 || !complete) &&
       `The exchange holds ${complete ? "" : "at least "}${plural(delayed, "delayed message")}. Those that match no binding when they are due will be dropped.`,
+    isUnrouted &&
+      naming(
+        "These queues dead-letter into the exchange, and may lose the dead letters that match no binding",
+        queues.filter((each) => settingOf(each, "dead-letter-exchange") === source),
+      ),
   ];
 }
 
@@ -149,14 +155,18 @@ export async function outletStake(vhost: string, name: string): Promise<Stake> {
 }
 
 export async function vhostStake(vhost: string): Promise<Stake> {
-  const [queues, outlets, exchanges, connections, ownShovels, shovels] = await Promise.all([
-    queuesIn(vhost),
-    get<readonly Outlet[]>(pathOf("outlets", vhost)),
-    get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,type`),
-    get<readonly Connection[]>(`${pathOf("vhosts", vhost, "connections")}?columns=name`),
-    get<readonly { readonly name: string }[]>(pathOf("shovels", vhost)),
-    shovelsWith((end) => end.vhost === vhost),
-  ]);
+  const [queues, outlets, exchanges, connections, ownShovels, shovels, policies, operatorPolicies, granted] =
+    await Promise.all([
+      queuesIn(vhost),
+      get<readonly Outlet[]>(pathOf("outlets", vhost)),
+      get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,type`),
+      get<readonly Connection[]>(`${pathOf("vhosts", vhost, "connections")}?columns=name`),
+      get<readonly { readonly name: string }[]>(pathOf("shovels", vhost)),
+      shovelsWith((end) => end.vhost === vhost),
+      get<readonly { readonly name: string }[]>(pathOf("policies", vhost)),
+      get<readonly { readonly name: string }[]>(pathOf("operator-policies", vhost)),
+      get<readonly { readonly user: string }[]>(pathOf("vhosts", vhost, "permissions")),
+    ]);
   const unread = outlets.reduce(
     (sum, each) => sum + (each.messages_ready ?? 0) + (each.messages_unacknowledged ?? 0),
     0,
@@ -170,6 +180,12 @@ export async function vhostStake(vhost: string): Promise<Stake> {
     naming("The delayed messages of these exchanges would be deleted too", delaying),
     naming("The messages that wait for a retry or a delivery time in these queues would be deleted too", quorum),
     naming("It would delete these shovels", ownShovels),
+    naming("It would delete these outlets", outlets),
+    naming("It would delete these policies", [...policies, ...operatorPolicies]),
+    naming(
+      "It would delete the access of these users",
+      granted.map(({ user }) => ({ name: user })),
+    ),
     naming("These shovels use it", shovels),
   ];
 }

@@ -155,12 +155,14 @@ async function previewImport(request: Request & { readonly body: Body }, api: Ap
   const definitions = await parseAllowed(request, api);
   const steps = phasesOf(await planFor(definitions, request, api)).flat();
   const replaced = steps.filter(({ state, replaces }) => state === "new" && replaces).map(({ name }) => name);
-  const queues = await ofEach(request.session, undefined, async (management, vhost) => {
+  const previews = await ofEach(request.session, undefined, async (management, vhost) => {
     const changes = management.settings === undefined ? [] : policyChanges(definitions, vhost);
     if (changes.length === 0) return [];
-    return unlessRefused(await previewPolicies(management, changes)).map((queue) => ({ vhost, ...queue }));
+    return [unlessRefused(await previewPolicies(management, vhost, changes))];
   });
-  return ok({ replaced, queues } satisfies shown.ImportPreview);
+  const queues = previews.flatMap((each) => each.queues);
+  const exchanges = previews.flatMap((each) => each.exchanges);
+  return ok({ replaced, queues, exchanges } satisfies shown.ImportPreview);
 }
 
 /** @throws Failure */
