@@ -1,4 +1,5 @@
 // Every queue that ends counts its messages, whichever gateway its client uses, and an empty one leaves no entry.
+import { jetstream } from "@nats-io/jetstream";
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
@@ -61,6 +62,21 @@ it.for([
   await connection.close();
   const http = new Http(managementUrl(gateway), "admin:secret");
   await expect.poll(() => http.get("discards?reason=deleted")).toMatchObject([{ name: "counted", messages: MESSAGES }]);
+});
+
+it("a queue is listed with the messages that NATS has sent, and that its owner has not got", async () => {
+  const nats = await startNats();
+  const env = { NATS_URL: nats.url, AMQP_USER: "admin:secret" };
+  const gateway = await bootGateway({ env, args: ["--management-port=0"] });
+  const connection = await login(gateway.port, ADMIN);
+  await ENDINGS.exclusive?.(await channelOf(connection), "counted", MESSAGES);
+  // To NATS, a message that another reader takes looks like one that is on its way to the owner.
+  const consumer = await jetstream(await nats.connect()).consumers.get("AMQP", "counted");
+  expect(await consumer.next()).not.toBeNull();
+  await connection.close();
+  const http = new Http(managementUrl(gateway), "admin:secret");
+  await expect.poll(() => http.get("discards?reason=deleted")).toHaveLength(1);
+  expect(await http.get("discards?reason=deleted")).toMatchObject([{ name: "counted", messages: MESSAGES }]);
 });
 
 describe.each(["hip", "rabbitmq"])("with the profile %s", (profile) => {

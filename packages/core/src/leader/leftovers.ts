@@ -41,8 +41,8 @@ export async function countUnowned(context: LeaderContext, queue: Queue): Promis
 
 /**
  * Counts the messages above `position` of a queue that has just ended, so that its deletion waits for no count. The
- * queue's consumer knows the number. If the deletion has overtaken that question, the stream is searched instead. The
- * trim pauses for that search after a change of the topology.
+ * queue's consumer knows the number. If the deletion has overtaken that question, or messages were on their way to the
+ * owner, the stream is searched instead. The trim pauses for that search after a change of the topology.
  */
 export async function countUnread(
   { jetstream, topology }: Pick<LeaderContext, "jetstream" | "topology">,
@@ -52,7 +52,10 @@ export async function countUnread(
   // The bindings end with the queue, so they are read before the first wait.
   const intervals = isWidened(topology, queue) ? undefined : intervalsOf(topology, queue);
   const state = usesReader(queue) ? undefined : await jetstream.consumerState(queue.name);
-  if (state?.queueId === queue.id) return state.pending;
+  if (state?.queueId === queue.id) {
+    const mayLackSent = state.ackPending > 0 && state.delivered > position;
+    if (!mayLackSent || intervals === undefined) return state.pending;
+  }
   if (intervals === undefined) return null;
   const end = await jetstream.lastSequence();
   const ended = intervals.map((each) => ({ ...each, until: Math.min(each.until ?? end, end) }));
