@@ -2,6 +2,7 @@
  * Lets NATS search for the messages of a feed that is far behind, so that the gateway need not read other queues'
  * backlogs.
  */
+import { isLiteralSubject } from "@amqp/jetstream/util";
 import { FilterIndex } from "@amqp/translator";
 import type { JetStream, StreamState } from "../ports/jetstream.ts";
 import { HeaderScan } from "../storage/header-scan.ts";
@@ -24,7 +25,7 @@ export function isCheapToSearch(stream: StreamState, filters: readonly string[])
 
 /** Estimates how many subjects NATS visits for each message of a backlog that it delivers through these filters. */
 export function visitedSubjects({ subjects }: StreamState, filters: readonly string[]): number {
-  return filters.some((filter) => /[*>]/.test(filter)) ? Math.max(0, subjects - FEW_SUBJECTS) : 0;
+  return filters.every(isLiteralSubject) ? 0 : Math.max(0, subjects - FEW_SUBJECTS);
 }
 
 /**

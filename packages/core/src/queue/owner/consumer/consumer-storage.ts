@@ -330,7 +330,7 @@ export class ConsumerStorage implements LevelStorage {
     if (level.isSynced) this.#deliverySequence = message.deliverySequence;
     this.pendingCount.arrived(message);
     this.#arrived(message);
-    // Parsing the count takes time. For a single level it matters only near the end of a request.
+    // Reading the clock takes time. For a single level the count matters only near the end of a request.
     const isCounted = this.#outstanding < COUNTED_MESSAGES || this.#parts.state.levels.length > 1;
     if (isCounted) this.pendingAt = this.#parts.clock.elapsed();
     level.announced(isCounted ? message.pending : 0, { isWatching: this.#outstanding > 0 });
