@@ -1,5 +1,7 @@
 // Azure's REST messaging on two gateways, beside the JavaScript SDK.
 
+import { once } from "node:events";
+import { request } from "node:http";
 import { ServiceBusAdministrationClient } from "@azure/service-bus";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect as connectNats } from "@nats-io/transport-node";
@@ -14,7 +16,7 @@ let gateway: BootedGateway;
 
 beforeAll(async () => {
   const queues = [
-    ...["sent", "read", "a/locked", "waited", "stopped", "empty"].map((Name) => ({ Name })),
+    ...["sent", "read", "a/locked", "waited", "stopped", "empty", "spared"].map((Name) => ({ Name })),
     { Name: "sessions", Properties: { RequiresSession: true } },
     { Name: "off", Properties: { Status: "Disabled" } },
   ];
@@ -164,3 +166,16 @@ it.each([
   const response = await call("POST", path, init);
   expect([response.status, await response.text()]).toEqual([status, expect.stringContaining(text)]);
 });
+
+it.each(["/spared/Subscriptions/..", "/empty/../spared", "/./spared", "/empty/../spared/messages/head"])(
+  "a DELETE of %s takes its dots for names, and deletes nothing",
+  async (path) => {
+    expect((await call("POST", "/spared/messages", { body: "kept" })).status).toBe(201);
+    // `fetch` would resolve the dots itself.
+    const headers = { Authorization: tokenFor(gateway.port).token };
+    const deletion = request({ host: "127.0.0.1", port: gateway.port, method: "DELETE", path, headers });
+    const [response] = await once(deletion.end(), "response");
+    expect(response.resume().statusCode).toBeGreaterThanOrEqual(400);
+    expect(await (await call("DELETE", "/spared/messages/head?timeout=5")).text()).toBe("kept");
+  },
+);
