@@ -5,9 +5,13 @@
  * keeps the exchanges of its messages therefore signs its copies with its `user-id`, which the broker verifies.
  */
 import { decodeProperties, encodeProperties, type FieldTable, getField } from "@amqp/codec";
-import { fromRequeuedCopy, type OutgoingMessage, type RelayedMessage, toRequeuedCopy } from "@amqp/protocols";
-
-const HEADER = "x-requeued-from";
+import {
+  fromRequeuedCopy,
+  type OutgoingMessage,
+  REQUEUED_FROM,
+  type RelayedMessage,
+  toRequeuedCopy,
+} from "@amqp/protocols";
 
 /** Drops the header that the message has, because the signature would vouch for it. */
 export function toSignedCopy(message: RelayedMessage, queue: string, user: string): OutgoingMessage {
@@ -22,7 +26,7 @@ export function fromCopy(message: RelayedMessage, user: string): RelayedMessage 
   const original = fromRequeuedCopy(message);
   if (original === message) return message;
   const { headers = [], userId: signer, ...others } = decodeProperties(message.properties);
-  const origin = getField(headers, HEADER)?.value as FieldTable;
+  const origin = getField(headers, REQUEUED_FROM)?.value as FieldTable;
   const keys = getField(headers, "CC") === undefined ? origin.filter(([name]) => name === "CC") : [];
   const isSigned = signer === user;
   const userId = isSigned ? getField(origin, "user-id")?.value : signer;
@@ -35,5 +39,5 @@ export function fromCopy(message: RelayedMessage, user: string): RelayedMessage 
 }
 
 function withoutOrigin(headers: FieldTable): FieldTable {
-  return headers.filter(([name]) => name !== HEADER);
+  return headers.filter(([name]) => name !== REQUEUED_FROM);
 }

@@ -5,7 +5,8 @@
 import { decodeProperties, encodeProperties, type FieldTable, getField, peekProperty } from "@amqp/codec";
 import type { OutgoingMessage, RelayedMessage } from "./relay.ts";
 
-const HEADER = "x-requeued-from";
+/** The header that keeps the original address. */
+export const REQUEUED_FROM = "x-requeued-from";
 const OMITTED_HEADERS: readonly string[] = ["CC", "x-delivery-count", "x-acquired-count"];
 
 /** Addresses the copy to that queue alone. */
@@ -20,7 +21,7 @@ export function toRequeuedCopy(
     ...headers.filter(([name]) => name === "CC"),
   ];
   const kept = headers.filter(([name]) => !OMITTED_HEADERS.includes(name));
-  if (getField(kept, HEADER) === undefined) kept.push([HEADER, { type: "table", value: origin }]);
+  if (getField(kept, REQUEUED_FROM) === undefined) kept.push([REQUEUED_FROM, { type: "table", value: origin }]);
   const copied = encodeProperties({ ...others, headers: kept });
   return { exchange: "", routingKey: queue, mandatory: true, properties: copied, body };
 }
@@ -31,7 +32,7 @@ export function toRequeuedCopy(
  */
 export function fromRequeuedCopy(message: RelayedMessage): RelayedMessage {
   const origin =
-    message.exchange === "" ? getField(peekProperty(message.properties, "headers") ?? [], HEADER) : undefined;
+    message.exchange === "" ? getField(peekProperty(message.properties, "headers") ?? [], REQUEUED_FROM) : undefined;
   if (origin?.type !== "table") return message;
   const [exchange, routingKey] = ["exchange", "routing-key"].map((name) => getField(origin.value, name)?.value);
   return typeof exchange === "string" && typeof routingKey === "string"
