@@ -41,6 +41,15 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
     expect(counting).toEqual([]);
   });
 
+  it.for(["Delete the user admin", "Edit the user admin"])(
+    "%s says that this is the user's own login",
+    async (button) => {
+      const page = await site.open("admin");
+      await click(page, button);
+      expect(await stakeOf(page)).toContain("You are logged in as this user.");
+    },
+  );
+
   it("says that a purge takes later arrivals, and reports them", async () => {
     await site.fill("growing", numbered(2));
     const page = await site.open("queues/%2F/growing");

@@ -56,19 +56,6 @@ export async function checkInstance(what: string, path: string, { instance }: In
   checkSame(what, { instance }, await find<Instance>(path));
 }
 
-/** For a dialog whose view lacks an object's instance: `remember` keeps the first one that it reads, for `check`. */
-export function watchInstance(what: string, path: string): Record<"remember" | "check", () => Promise<void>> {
-  let shown: Instance | undefined;
-  return {
-    async remember() {
-      shown ??= await find<Instance>(`${path}?columns=instance`);
-    },
-    async check() {
-      if (shown !== undefined) await checkInstance(what, path, shown);
-    },
-  };
-}
-
 export interface Instance {
   readonly instance?: number | undefined;
 }

@@ -2,13 +2,14 @@
 import type { JSX } from "preact";
 import { type Mute, pathOf, send, type Trouble } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
-import { checkSame, findIn, watchInstance } from "../api/changes.ts";
+import { checkSame, findIn } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { actionsColumn, type Column, Table } from "../components/table.tsx";
 import { duration } from "../words.ts";
 import type { Stake } from "./at-stake.ts";
 import { Confirm } from "./confirm.tsx";
 import { Field, type Form } from "./fields.tsx";
+import { declaredAs, entityNamed, type Owner, vhostNamed } from "./owners.ts";
 
 const POLL_INTERVAL_MS = 10_000;
 /** The API allows 31 days. */
@@ -31,12 +32,10 @@ export function MuteWarning({ trouble: { kind, labels } }: { readonly trouble: T
   return null;
 }
 
-/** A mute ends with its queue, exchange or entity. A client or a pattern has no instance, so this is undefined. */
-function watchObject({ vhost, type, name }: MutedObject): ReturnType<typeof watchInstance> | undefined {
-  if (type === "entity") return watchInstance(`the entity ${name}`, pathOf("servicebus", name));
-  if (type === "queue" || type === "exchange")
-    return watchInstance(`the ${type} ${name}`, pathOf(`${type}s`, vhost, name));
-  return undefined;
+/** A mute ends with its queue, exchange or entity, and that of a client or a pattern with its virtual host. */
+function ownerOf({ vhost, type, name }: MutedObject): Owner {
+  if (type === "entity") return entityNamed(name);
+  return type === "queue" || type === "exchange" ? declaredAs(type, vhost, name) : vhostNamed(vhost);
 }
 
 function findMute({ vhost, type, name, kind }: Omit<Mute, "after">): Promise<Mute | undefined> {
@@ -52,7 +51,6 @@ async function muteStake(mute: Omit<Mute, "after">): Promise<Stake> {
 function MuteAction({ of, kind }: { readonly of: MutedObject; readonly kind?: string }): JSX.Element {
   const { vhost, type, name } = of;
   const { mutable_warnings: kinds } = useCapabilities();
-  const object = watchObject(of);
   const read = (form: Form): Omit<Mute, "after"> => ({
     ...of,
     kind: form.text("kind"),
@@ -64,17 +62,14 @@ function MuteAction({ of, kind }: { readonly of: MutedObject; readonly kind?: st
       label={kind === undefined ? "Mute a warning" : "Mute"}
       heading="Mute"
       what={`a warning for the ${type} ${name}`}
-      stake={async (form) => {
-        await object?.remember();
-        return await muteStake(read(form));
-      }}
+      stake={(form) => muteStake(read(form))}
+      owners={[ownerOf(of)]}
       verb="Mute"
       tag="policymaker"
       run={async (form) => {
         const minutes = form.number("minutes");
         const after = minutes === undefined ? null : 60 * minutes;
         const { type: ofType, name: names, kind: muted } = read(form);
-        if (ofType === type) await object?.check();
         const earlier = await findMute(read(form));
         await send("PUT", pathOf("mutes", vhost, ofType, names, muted), { after });
         const period = after === null ? "" : ` It still warns after ${duration(1000 * after)}.`;
@@ -140,20 +135,14 @@ const COLUMNS: readonly Column<Mute>[] = [
 function Unmute({ mute }: { readonly mute: Mute }): JSX.Element {
   const { vhost, type, name, kind, after } = mute;
   const what = `${kind} for the ${type} ${name}`;
-  const object = watchObject(mute);
   return (
     <Confirm
       label="Unmute"
       name={`Unmute ${what}`}
       what={what}
-      stake={async () => {
-        await object?.remember();
-        return await muteStake(mute);
-      }}
-      check={async () => {
-        await object?.check();
-        checkSame(`the mute of ${what}`, { after }, await findMute(mute));
-      }}
+      stake={() => muteStake(mute)}
+      owners={[ownerOf(mute)]}
+      check={async () => checkSame(`the mute of ${what}`, { after }, await findMute(mute))}
       verb="Unmute"
       tag="policymaker"
       run={async () => {

@@ -1,4 +1,5 @@
-/** Notices that an object to which a dialog adds something was deleted and created again while the dialog was open. */
+/** Notices that an object on which a dialog depends was deleted and created again while the dialog was open. */
+import { pathOf } from "../api/api.ts";
 import { checkSame, find } from "../api/changes.ts";
 import type { Form } from "./fields.tsx";
 
@@ -19,6 +20,15 @@ interface Identity {
 
 export const userNamed = (name: Owner["name"]): Owner => ({ kind: "user", path: "users", name });
 export const vhostNamed = (name: Owner["name"]): Owner => ({ kind: "virtual host", path: "vhosts", name });
+export const entityNamed = (name: string, kind: string = "entity"): Owner => ({
+  kind,
+  path: pathOf("servicebus", name),
+  name,
+});
+
+export function declaredAs(kind: string, vhost: string, name: string): Owner {
+  return { kind, path: pathOf(`${kind}s`, vhost, name), name };
+}
 
 /** The user and the virtual host of a form that has fields for both. */
 export const CHOSEN_OWNERS: readonly Owner[] = [
@@ -39,6 +49,7 @@ export function watchOwner(owner: Owner): (form: Form) => Promise<void> {
     const name = typeof owner.name === "string" ? owner.name : owner.name(form);
     const isNamed = (each: Identity): boolean => each.name === name;
     const before = (await shown).find(isNamed);
-    if (before !== undefined) checkSame(`the ${owner.kind} ${name}`, before, (await read(owner)).find(isNamed));
+    const what = `the ${owner.kind} ${name}${owner.kind === "user" ? " or its password" : ""}`;
+    if (before !== undefined) checkSame(what, before, (await read(owner)).find(isNamed));
   };
 }

@@ -8,6 +8,7 @@ import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field, type Form, Variant } from "./fields.tsx";
 import { CORRELATION_FIELDS, ENTITY_PROPERTIES, type Keys, SEND_PROPERTIES } from "./keys.ts";
+import { entityNamed } from "./owners.ts";
 import { entityEditStake, ruleStake } from "./stakes/servicebus.ts";
 
 /** The longest time span of .NET. */
@@ -35,7 +36,7 @@ export function CreateEntity({ topic }: { readonly topic?: string }): JSX.Elemen
       label={title}
       title={title}
       verb="Create"
-      owners={topic === undefined ? [] : [{ kind: "topic", path: pathOf("servicebus", topic), name: topic }]}
+      owners={topic === undefined ? [] : [entityNamed(topic, "topic")]}
       isPrimary
       tag="administrator"
       run={async (form) => {
@@ -205,7 +206,7 @@ export function Send({ name }: { readonly name: string }): JSX.Element {
       isPrimary
       title={`Send to ${name}`}
       verb="Send"
-      owners={[{ kind: "entity", path: pathOf("servicebus", name), name }]}
+      owners={[entityNamed(name)]}
       tag="administrator"
       run={async (form) => {
         const answer = await send("POST", pathOf("servicebus", name, "send"), {

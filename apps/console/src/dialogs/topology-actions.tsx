@@ -2,14 +2,14 @@
 
 import type { JSX } from "preact";
 import { type Binding, pathOf, send } from "../api/api.ts";
-import { checkUnchanged, find, findIn, watchInstance } from "../api/changes.ts";
+import { checkUnchanged, find, findIn } from "../api/changes.ts";
 import { json } from "../words.ts";
 import { Action } from "./action.tsx";
 import { Confirm } from "./confirm.tsx";
 import { Entries } from "./entries.tsx";
 import { Check, Field } from "./fields.tsx";
 import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, MESSAGE_PROPERTIES, QUEUE_ARGUMENTS } from "./keys.ts";
-import { type Owner, vhostNamed } from "./owners.ts";
+import { declaredAs, type Owner, vhostNamed } from "./owners.ts";
 import { bindingStake } from "./stakes/topology.ts";
 
 const EXCHANGE_TYPES = ["direct", "topic", "fanout", "headers", "x-consistent-hash", "x-delayed-message"];
@@ -78,8 +78,7 @@ export function DeclareExchange({ vhost }: { readonly vhost: string }): JSX.Elem
 
 /** The queue if there is one, and otherwise the exchange. */
 function endOf(vhost: string, exchange: string, queue: string | undefined): Owner {
-  const [kind, name] = queue === undefined ? ["exchange", exchange] : ["queue", queue];
-  return { kind, path: pathOf(`${kind}s`, vhost, name), name };
+  return queue === undefined ? declaredAs("exchange", vhost, exchange) : declaredAs("queue", vhost, queue);
 }
 
 /** One end of the binding is given, and the dialog asks for the other. */
@@ -115,11 +114,8 @@ export function Bind({ vhost, source, queue }: { vhost: string; source?: string;
 export function Unbind({ vhost, binding }: { readonly vhost: string; readonly binding: Binding }): JSX.Element | null {
   const { source, destination, destination_type: type, routing_key: key, properties_key: id } = binding;
   if (source === "") return null;
-  // A binding has no instance of its own, so the dialog remembers those of its ends at the first count.
-  const ends = [
-    watchInstance(`the exchange ${source}`, pathOf("exchanges", vhost, source)),
-    watchInstance(`the ${type} ${destination}`, pathOf(`${type}s`, vhost, destination)),
-  ];
+  // A binding has no instance of its own, so the dialog watches those of its ends.
+  const ends = [declaredAs("exchange", vhost, source), declaredAs(type, vhost, destination)];
   // Several bindings of a headers exchange can differ only in their arguments.
   const args = json(binding.arguments) && ` with the arguments ${json(binding.arguments)}`;
   return (
@@ -127,13 +123,8 @@ export function Unbind({ vhost, binding }: { readonly vhost: string; readonly bi
       label="Unbind"
       name={`Unbind ${destination} from ${source} for the key ${key}${args}`}
       what={`${destination} from ${source}`}
-      stake={async () => {
-        await Promise.all(ends.map((end) => end.remember()));
-        return await bindingStake(vhost, binding);
-      }}
-      check={async () => {
-        await Promise.all(ends.map((end) => end.check()));
-      }}
+      stake={() => bindingStake(vhost, binding)}
+      owners={ends}
       verb="Unbind"
       needs={[
         [vhost, "write", destination],

@@ -67,6 +67,7 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
               path={pathOf("users", user.name)}
               shown={user}
               stake={() => revocationStake(user.name)}
+              warning="Its limits and topic permissions will be deleted too."
             />
           </div>
         ),
@@ -240,7 +241,7 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
                 shown.find((each) => each.name === name) ?? { instance: 0 },
               )
             }
-            warning="All its queues and messages will be deleted, and its connections closed."
+            warning="All its queues, messages, exchanges and settings will be deleted, and its connections closed."
             tag="administrator"
           />
         ),

@@ -1,12 +1,14 @@
 /** Shows how to connect in each protocol, and sends a first message. It is also the overview of an empty broker. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { type ExchangeInNats, get, type Overview, pathOf, send } from "../api/api.ts";
+import { type ExchangeInNats, type Overview, pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
+import { find } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
 import { Waiting } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Field } from "../dialogs/fields.tsx";
+import { vhostNamed } from "../dialogs/owners.ts";
 import { linkTo } from "../route.ts";
 
 const EMULATOR_KEY = "SharedAccessKeyName=RootManageSharedAccessKey;SharedAccessKey=SAS_KEY_VALUE";
@@ -121,12 +123,13 @@ function FirstMessage({ vhost }: { readonly vhost: string }): JSX.Element {
         label="Send a first message"
         title="Send a first message"
         verb="Send"
+        owners={[vhostNamed(vhost)]}
         needs={[[vhost, "write", "amq.default"]]}
         isPrimary
         run={async (form) => {
           const queue = form.text("queue");
           const path = pathOf("queues", vhost, queue);
-          await get(`${path}?columns=name`).catch(() => send("PUT", path, { durable: true }));
+          if ((await find(`${path}?columns=name`)) === undefined) await send("PUT", path, { durable: true });
           await send("POST", pathOf("exchanges", vhost, "amq.default", "publish"), {
             routing_key: queue,
             properties: { delivery_mode: 2 },

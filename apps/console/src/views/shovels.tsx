@@ -169,6 +169,7 @@ export function Shovels({ route, vhost }: { readonly route: Route; readonly vhos
               what={`the shovel ${name}`}
               path={parameterPath(vhost, name)}
               shown={{ value: shovel.value }}
+              owners={[vhostNamed(vhost)]}
               stake={() => shovelStake(vhost, name, shovel.value, undefined)}
               warning={deletionWarning(shovel.value)}
               tag={TAG}
@@ -278,6 +279,7 @@ function EditShovel({ shovel: { vhost, name, value } }: { readonly shovel: Store
       what={`the shovel ${name}`}
       stake={async (form) => shovelStake(vhost, name, value, readDefinition(form, kind))}
       verb="Save"
+      owners={[vhostNamed(vhost)]}
       tag={tag}
       run={async (form) => {
         await save<StoredShovel>(parameterPath(vhost, name), { value: readDefinition(form, kind) }, (present) =>
@@ -307,6 +309,7 @@ function Restart({ shovel: { vhost, name, value } }: { readonly shovel: StoredSh
       stake={() => shovelStake(vhost, name, value, value)}
       check={() => checkShovel({ vhost, name, value })}
       verb="Restart"
+      owners={[vhostNamed(vhost)]}
       tag={TAG}
       run={async () => {
         await send("DELETE", pathOf("shovels", "vhost", vhost, name, "restart"));

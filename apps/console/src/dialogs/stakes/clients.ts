@@ -1,7 +1,7 @@
 /** What is at stake when connections are closed, or when a user's access or a limit changes. */
 import { type Connection, type Consumer, get, pathOf } from "../../api/api.ts";
 import { plural } from "../../words.ts";
-import type { Stake } from "../at-stake.ts";
+import type { Line, Stake } from "../at-stake.ts";
 import {
   type CountedQueue,
   countsOf,
@@ -58,13 +58,26 @@ export async function connectionStake(name: string): Promise<Stake> {
   return await closing([connection], connection.vhost);
 }
 
+/** An administrator can lock itself out. */
+async function ownLogin(user: string): Promise<Line> {
+  return (await get<{ readonly name: string }>("whoami")).name === user && "You are logged in as this user.";
+}
+
+function shovelsOf(user: string, vhost: string | undefined): Promise<readonly { readonly name: string }[]> {
+  return shovelsWith((end) => end.user === user && (vhost ?? end.vhost) === end.vhost);
+}
+
 /** For the deletion of a user, or of its access to one virtual host. */
 export async function revocationStake(user: string, vhost?: string): Promise<Stake> {
-  const shovels = await shovelsWith((end) => end.user === user && (vhost ?? end.vhost) === end.vhost);
-  const granted =
-    vhost === undefined ? await get<readonly { readonly vhost: string }[]>(pathOf("users", user, "permissions")) : [];
+  const [closed, own, shovels, granted] = await Promise.all([
+    connectionsOf(user, vhost).then((connections) => closing(connections, vhost)),
+    ownLogin(user),
+    shovelsOf(user, vhost),
+    vhost === undefined ? get<readonly { readonly vhost: string }[]>(pathOf("users", user, "permissions")) : [],
+  ]);
   return [
-    ...(await closing(await connectionsOf(user, vhost), vhost)),
+    ...closed,
+    own,
     naming("These shovels would stop", shovels),
     naming(
       "It would delete the user's access to these virtual hosts",
@@ -75,10 +88,14 @@ export async function revocationStake(user: string, vhost?: string): Promise<Sta
 
 /** For a change of a user's password, tags or rights, which closes no connection. */
 export async function accessStake(user: string, vhost?: string): Promise<Stake> {
-  const connections = await connectionsOf(user, vhost);
-  const shovels = await shovelsWith((end) => end.user === user && (vhost ?? end.vhost) === end.vhost);
+  const [connections, own, shovels] = await Promise.all([
+    connectionsOf(user, vhost),
+    ownLogin(user),
+    shovelsOf(user, vhost),
+  ]);
   return [
     `The user has ${plural(connections.length, "connection")}${vhost === undefined ? "" : ` to ${vhost}`}.`,
+    own,
     naming("These shovels use its login", shovels),
   ];
 }
