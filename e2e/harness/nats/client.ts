@@ -44,8 +44,8 @@ export async function openNats(
 ): Promise<NatsClient> {
   const nats = await connect({ ...login, servers: url.split(","), maxReconnectAttempts: -1 });
   holdRequestsWhileDisconnected(nats);
-  const stream = jetstream(nats);
-  const manager = await jetstreamManager(nats);
+  const stream = jetstream(nats, { timeout: PATIENCE });
+  const manager = await jetstreamManager(nats, { timeout: PATIENCE });
   const consumer = async (queue: string): Promise<ConsumerConfig> =>
     (await manager.consumers.info(streamName, queue)).config;
   const bucket = (): Promise<KV> => new Kvm(stream).open(BUCKET);
