@@ -10,7 +10,7 @@ import { keepErrorListener } from "../../packages/jetstream/src/connection/late-
 import { checkAssertions, closeBooks, leftByClients } from "./books.ts";
 import { cpuSeconds } from "./cpu-time.ts";
 import { checkFakes } from "./fake.ts";
-import { takeLastError } from "./gateways/gateway.ts";
+import { takeWarnings } from "./gateways/gateway.ts";
 import { SEED } from "./long-run.ts";
 import { stopOwnTime } from "./own-time.ts";
 import { endTest, releaseAll } from "./owned.ts";
@@ -36,9 +36,9 @@ fc.configureGlobal({ seed: SEED });
 
 beforeEach(beginTest);
 afterEach(async ({ task }) => {
-  const logged = takeLastError();
-  if (logged !== undefined && task.result?.state === "fail")
-    console.log(`FAILURE in ${task.file.name} followed this error of a gateway:\n${logged}`);
+  const logged = takeWarnings();
+  if (logged.length > 0 && task.result?.state === "fail")
+    console.log(`FAILURE in ${task.file.name} followed these warnings of gateways:\n${logged.join("\n")}`);
   await endTest();
   checkAssertions();
   checkFakes();

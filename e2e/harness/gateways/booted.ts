@@ -7,7 +7,7 @@ import { homedir, platform } from "node:os";
 import { BootError, boot, createLog, parseConfig } from "@amqp/gateway";
 import { openBooks } from "../books.ts";
 import { disownOrphan, ownOrphan, ownStop, removeFolder, temporaryFolder } from "../owned.ts";
-import { acceptedRisks, type Gateway, type GatewayOptions, type LogLine } from "./gateway.ts";
+import { acceptedRisks, type Gateway, type GatewayOptions, keepWarning, type LogLine } from "./gateway.ts";
 
 /** A gateway that serves in this process. */
 export type BootedGateway = Omit<Gateway, "pid" | "exited" | "kill" | "crash">;
@@ -33,6 +33,7 @@ export async function bootGateway(options: BootOptions = {}): Promise<BootedGate
     write: (text) => {
       const line = JSON.parse(text) as LogLine;
       lines.push(line);
+      keepWarning(line);
       if (!line.msg.startsWith("embedded nats-server runs")) return;
       servers.add(Number(line.pid));
       ownOrphan(Number(line.pid));

@@ -87,14 +87,19 @@ export interface FailedBoot extends Exit {
   readonly lines: readonly LogLine[];
 }
 
-let lastError: LogLine | undefined;
+const KEPT_WARNINGS = 10;
+const warnings: string[] = [];
 
-/** Describes the last error that a gateway has logged since the previous call. A client is often not told its cause. */
-export function takeLastError(): string | undefined {
-  if (lastError === undefined) return undefined;
-  const { msg, method, err } = lastError;
-  lastError = undefined;
-  return JSON.stringify({ msg, method, cause: (err as Error | undefined)?.message });
+/** Keeps a gateway's log line if it is a warning or an error. A client is often not told the cause of its failure. */
+export function keepWarning({ level, msg, method, err }: LogLine): void {
+  if (level !== "warn" && level !== "error") return;
+  warnings.push(JSON.stringify({ msg, method, cause: (err as Error | undefined)?.message }));
+  if (warnings.length > KEPT_WARNINGS) warnings.shift();
+}
+
+/** The last warnings and errors of all gateways since the previous call. */
+export function takeWarnings(): readonly string[] {
+  return warnings.splice(0);
 }
 
 /** Starts a gateway and waits until it logs that it serves; throws with its log where it exits or dawdles. */
@@ -196,7 +201,7 @@ function launch(options: GatewayOptions, dataDir: string): Launch {
       const line = parseLine(text);
       lines.push(line);
       watchLogLine(text);
-      if (line.level === "error") lastError = line;
+      keepWarning(line);
       if (line.msg.startsWith(EMBEDDED) && typeof line.pid === "number") {
         embedded.add(line.pid);
         ownOrphan(line.pid);
