@@ -144,7 +144,7 @@ describe("with the users of NATS", () => {
     const natsServer = await DocumentedNats.start();
     const { env } = natsServer;
     // Without this permission the consumer cannot commit.
-    natsServer.replace('"amqp.$txn.invoices.>", ', "");
+    await natsServer.replace('"amqp.$txn.invoices.>", ', "");
     port = (await bootGateway({ env })).port;
     const channel = await (await login(port, app)).createChannel();
     await channel.assertQueue("invoices");

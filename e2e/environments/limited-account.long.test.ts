@@ -190,9 +190,7 @@ it("says in check and in the log what to set where the capacity is unknown", asy
 });
 
 it("acknowledges with the documented permissions where the server has v2 ack subjects", async () => {
-  const natsServer = await DocumentedNats.start();
-  natsServer.edit((text) => V2_ACKS + text);
-  await natsServer.server.restart();
+  const natsServer = await DocumentedNats.start((text) => V2_ACKS + text);
   const { port } = await gateway({ ...natsServer.env, AMQP_SERVICEBUS_CONFIG: undefined });
   const channel = await channelOf(await login(port, app));
   await channel.assertQueue("work");
@@ -215,7 +213,7 @@ it("runs check and topology with the gateway's AMQP_AUTH=nats settings", async (
   expect((await run("status")).out).toMatch(/account ACME.*logins-refused.*account UMBRELLA/s);
   expect(await run("topology", "--vhost", "ACME")).toMatchObject({ code: 0, out: expect.stringContaining("invoices") });
   expect(await run("topology")).toMatchObject({ code: 1, err: expect.stringContaining("--vhost to one of ACME") });
-  natsServer.replace('"$JS.FC.>", ', "");
+  await natsServer.replace('"$JS.FC.>", ', "");
   await expect
     .poll(() => run("check"))
     .toMatchObject({ code: 1, out: expect.stringMatching(/failed +ACME: permissions.*\$JS\.FC/) });

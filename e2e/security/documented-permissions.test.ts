@@ -16,7 +16,7 @@ afterEach(releaseAll);
 /** The queues `invoices` and `wait` send their dead letters to `dead`. */
 async function start(edit = (configuration: string) => configuration) {
   const natsServer = await DocumentedNats.start();
-  natsServer.edit(edit);
+  await natsServer.edit(edit);
   const gateway = await bootGateway({ env: natsServer.env });
   const open = async (user: typeof app) => await channelOf(await login(gateway.port, user));
   const admin = await open(app);
@@ -57,7 +57,7 @@ it("keeps a dead letter that the gateway's login may not publish, and disconnect
   await publish(admin, "orders", "", "rejected");
   admin.reject(await until(() => admin.get("invoices")), false);
   expect((await admin.checkQueue("dead")).messageCount).toBe(0);
-  natsServer.edit((text) => text);
+  await natsServer.edit((text) => text);
   expect([await nextDeadLetter(), await nextDeadLetter()].sort()).toEqual(["expired", "rejected"]);
 });
 

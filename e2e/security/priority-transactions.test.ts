@@ -20,7 +20,7 @@ let site: Site;
 
 beforeAll(async () => {
   const server = await DocumentedNats.start();
-  server.addUser(
+  await server.addUser(
     `{ user: operator, password: operator }, { user: limited, password: limited, permissions { publish: ${JSON.stringify(RIGHTS)}, subscribe: ["_INBOX.>"] } }`,
   );
   site = await openSite("rabbitmq", server.env, { user: "operator", password: "operator" });

@@ -122,7 +122,7 @@ it("restores a setting that would drop messages, and streams that were deleted",
 
 it("needs the documented permissions: the gateway's for the streams, and a client's for exchange and queue", async () => {
   const natsServer = await DocumentedNats.start();
-  natsServer.edit((text) =>
+  await natsServer.edit((text) =>
     text.includes("amqp-q.>") ? text : text.replace(/^ *"amqp\.>"$/m, '"amqp.>", "amqp-q.>", "amqp-d.>"'),
   );
   const gateway = await bootGateway({ env: { ...natsServer.env, ...PROFILE } });

@@ -96,7 +96,7 @@ it("refuses the publishes of a NATS account's logins while it may not restore a 
   await channel.assertQueue("orders");
   await publish(channel, "", "orders", "a");
   // One edit adds the operator, and takes updates from the gateway's login.
-  natsServer.edit((text) =>
+  await natsServer.edit((text) =>
     text
       .replace("publish {", 'publish {\ndeny: ["$JS.API.STREAM.UPDATE.*"]')
       .replace("users: [", "users: [ { user: operator, password: p }"),

@@ -74,7 +74,7 @@ it("lets a NATS login reach only what it may publish to", async () => {
     "$KV.amqp.x.own",
     "$SYS.REQ.USER.INFO",
   ];
-  natsServer.addUser(
+  await natsServer.addUser(
     `{ user: narrow, password: narrow, permissions { publish { allow: ${JSON.stringify(allow)} } } }\n`,
   );
   const gateway = await bootGateway({ env: { ...natsServer.env, ...PROFILE } });
@@ -119,7 +119,7 @@ it("lets a NATS login reach only what it may publish to", async () => {
 it("refuses a forbidden alternate exchange without the profile too", async () => {
   const natsServer = await DocumentedNats.start();
   const allow = JSON.stringify(["$KV.amqp.x.own", "$KV.amqp.x.spare", "$SYS.REQ.USER.INFO"]);
-  natsServer.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${allow} } } }\n`);
+  await natsServer.addUser(`{ user: narrow, password: narrow, permissions { publish { allow: ${allow} } } }\n`);
   const gateway = await bootGateway({ env: natsServer.env });
   const declare = async (alternateExchange: string) => {
     const channel = await open(gateway, { user: "narrow", password: "narrow" });

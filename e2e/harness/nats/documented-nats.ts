@@ -32,11 +32,11 @@ export class DocumentedNats {
     this.env = { NATS_URL: server.url, AMQP_AUTH: "nats", AMQP_NATS_ACCOUNTS: accounts, AMQP_LOGIN_DELAY: "0" };
   }
 
-  static async start(): Promise<DocumentedNats> {
+  static async start(change = (configuration: string): string => configuration): Promise<DocumentedNats> {
     const folder = temporaryFolder("amqp-security");
     const accounts = join(folder, "accounts.json");
     writeFileSync(accounts, documented("json", "accounts.json"));
-    writeFileSync(join(folder, "users.conf"), configuration());
+    writeFileSync(join(folder, "users.conf"), change(configuration()));
     // An include is relative to the file that includes it: another folder beside this one.
     const server = await startNats({ conf: `include "../${basename(folder)}/users.conf"` });
     return new DocumentedNats(folder, server, accounts);
@@ -48,19 +48,19 @@ export class DocumentedNats {
   }
 
   /** Gives ACME this user beside the documented ones, until the next call. */
-  addUser(user = ""): void {
-    this.replace("users: [", `users: [ ${user}`);
+  addUser(user = ""): Promise<void> {
+    return this.replace("users: [", `users: [ ${user}`);
   }
 
   /** Has it read its configuration again, with `other` in the place of the first `text`, until the next call. */
-  replace(text: string, other: string): void {
-    this.edit((whole) => whole.replace(text, other));
+  replace(text: string, other: string): Promise<void> {
+    return this.edit((whole) => whole.replace(text, other));
   }
 
   /** As {@link replace}, with any change. */
-  edit(change: (configuration: string) => string): void {
+  edit(change: (configuration: string) => string): Promise<void> {
     writeFileSync(join(this.folder, "users.conf"), change(configuration()));
-    process.kill(this.server.pid, "SIGHUP");
+    return this.server.reload();
   }
 }
 

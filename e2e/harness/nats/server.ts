@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type NatsConnection, type NodeConnectionOptions } from "@nats-io/transport-node";
 import { freePort } from "../free-ports.ts";
 import { endProcess, exited, own, removeFolder, temporaryFolder } from "../owned.ts";
-import { PATIENCE } from "../patience.ts";
+import { PATIENCE, until } from "../patience.ts";
 
 /** How to start a nats-server. */
 export interface NatsOptions {
@@ -39,6 +39,8 @@ export interface NatsServer {
   /** Stops the process with SIGSTOP, until {@link thaw}. */
   freeze(): void;
   thaw(): void;
+  /** Resolves when the server has read its configuration again. Meanwhile, JetStream may not answer. */
+  reload(): Promise<void>;
   /** A connection that reconnects within tens of milliseconds. {@link stop} closes it. */
   connect(options?: NodeConnectionOptions): Promise<NatsConnection>;
   /** Stops in order and removes what is temporary. */
@@ -54,6 +56,7 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServer> 
   const jetstream = options.hasJetStream === false ? [] : ["-js", "-sd", storeDir];
   const connections: NatsConnection[] = [];
   let port = options.port ?? (await freePort());
+  let log = "";
   let child = await launch();
 
   async function launch(): Promise<ChildProcess> {
@@ -63,7 +66,7 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServer> 
       stdio: ["ignore", "ignore", "pipe"],
     });
     own(started);
-    let log = "";
+    log = "";
     started.stderr.on("data", (chunk: Buffer) => {
       log = (log + chunk.toString()).slice(-10_000);
     });
@@ -91,6 +94,12 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServer> 
     },
     freeze: () => void child.kill("SIGSTOP"),
     thaw: () => void child.kill("SIGCONT"),
+    reload: async () => {
+      log = "";
+      child.kill("SIGHUP");
+      await until(() => /(Reloaded|Failed to reload) server configuration/.test(log));
+      if (log.includes("Failed to reload")) throw new Error(`nats-server refuses its configuration:\n${log}`);
+    },
     connect: async (more) => {
       const reconnects = { maxReconnectAttempts: -1, reconnectTimeWait: 50, reconnectDelayHandler: () => 50 };
       const connection = await connect({ servers: `nats://127.0.0.1:${port}`, ...reconnects, ...more });

@@ -133,7 +133,7 @@ it.for(Object.entries(SITES))("a service that answers every write changes nothin
 async function accountsWith(entry: string, user: string, pass: string) {
   const nats = await DocumentedNats.start();
   onTestFinished(() => nats.server.stop());
-  nats.addUser(entry);
+  await nats.addUser(entry);
   const service = await until(() => nats.dial({ user, pass }).catch(() => false as const));
   onTestFinished(() => service.close());
   return { nats, service, env: { ...nats.env, ...PROFILE, AMQP_SERVICEBUS_CONFIG: undefined } };

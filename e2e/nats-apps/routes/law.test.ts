@@ -124,7 +124,7 @@ describe.each(PROFILES)("with the profile %s", (profile) => {
     const publish = JSON.stringify([...further, ...permitted]);
     for (let count = 0; count < 2; count++) {
       const server = await DocumentedNats.start();
-      server.addUser(
+      await server.addUser(
         `{ user: operator, password: operator }, { user: limited, password: limited, permissions { publish: ${publish}, subscribe: ["_INBOX.>"] } }`,
       );
       const site = await openSite(profile, server.env, operator);

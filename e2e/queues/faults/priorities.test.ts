@@ -43,7 +43,7 @@ it("needs only the queue's NATS permissions, and grants no others", async () => 
   const received = await consume(await channelOf(connection), "invoices", 2);
   await expect.poll(() => texts(received)).toBe("8 7 6 5 none 1");
   const closed = closing(connection);
-  natsServer.edit((text) => text.replaceAll("AMQP.invoices", "AMQP.other"));
+  await natsServer.edit((text) => text.replaceAll("AMQP.invoices", "AMQP.other"));
   expect((await closed).message).toContain("does not permit");
 });
 

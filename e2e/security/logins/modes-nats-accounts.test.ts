@@ -45,13 +45,13 @@ it("an account that does not let the gateway in any more is left, and served aga
   await channel.assertQueue("jobs");
   await publish(channel, "", "jobs", "kept");
   const closed = closing(theirs);
-  natsServer.replace(OWN, OTHER);
+  await natsServer.replace(OWN, OTHER);
   expect(await closed).toMatchObject({ code: 320 });
   await expect.poll(() => errors(gateway)).toMatch(/account UMBRELLA is not served: .*AMQP_NATS_ACCOUNTS/);
   await expect(login(gateway.port, umbrella)).rejects.toThrow();
   await publish(acme, "", "jobs", "goes on");
   expect(await drain(acme, "jobs")).toEqual(["goes on"]);
-  natsServer.replace("", "");
+  await natsServer.replace("", "");
   expect(await drain(await queueOf(gateway), "jobs")).toEqual(["kept"]);
 });
 

@@ -36,7 +36,7 @@ describe("a user without the rights that every login needs", () => {
     ["to hear answers", 'publish: ["$SYS.REQ.USER.INFO", "amqp.>"], subscribe: ["nothing"]'],
   ])("is refused: %s", async (_, permissions) => {
     const user = randomUUID();
-    natsServer.addUser(`{ user: "${user}", password: bare, permissions { ${permissions} } }`);
+    await natsServer.addUser(`{ user: "${user}", password: bare, permissions { ${permissions} } }`);
     const native = async (): Promise<string> => {
       const connection = await natsServer.dial({ user, pass: "bare" }).catch(() => undefined);
       await connection?.close();
@@ -52,7 +52,7 @@ describe("a right that NATS takes back", () => {
     const user = randomUUID();
     const rights = (more: string): string =>
       `{ user: "${user}", password: p, permissions { publish: ["$SYS.REQ.USER.INFO"${more}], subscribe: ["_INBOX.>"] } }`;
-    natsServer.addUser(rights(', "$JS.API.CONSUMER.MSG.NEXT.AMQP.invoices", "$JS.ACK.AMQP.invoices.>"'));
+    await natsServer.addUser(rights(', "$JS.API.CONSUMER.MSG.NEXT.AMQP.invoices", "$JS.ACK.AMQP.invoices.>"'));
     await untilIn(user, "p");
     const connection = await login(gateway.port, { user, password: "p" });
     const channel = await channelOf(connection);
@@ -62,7 +62,7 @@ describe("a right that NATS takes back", () => {
     await publish(sender, "orders", "k", "before");
     await expect.poll(() => taken).toEqual(["before"]);
     const closed = closing(connection);
-    natsServer.addUser(rights(""));
+    await natsServer.addUser(rights(""));
     expect(await closed).toMatchObject({ code: 320 });
     const again = await channelOf(await login(gateway.port, app));
     await publish(again, "orders", "k", "after");
@@ -101,11 +101,11 @@ describe("several gateways and a NATS server that is killed", () => {
 describe("a user that NATS removes", () => {
   it("is disconnected, and not let in again", async () => {
     const user = randomUUID();
-    natsServer.addUser(`{ user: "${user}", password: gone }`);
+    await natsServer.addUser(`{ user: "${user}", password: gone }`);
     await untilIn(user, "gone");
     const connection = await login(gateway.port, { user, password: "gone" });
     const closed = closing(connection);
-    natsServer.addUser();
+    await natsServer.addUser();
     expect(await closed).toMatchObject({ code: 320 });
     await expect(login(gateway.port, { user, password: "gone" })).rejects.toThrow("ACCESS_REFUSED");
   });

@@ -17,7 +17,7 @@ const open = async (user: typeof app) => await channelOf(await login(gateway.por
 
 beforeAll(async () => {
   natsServer = await DocumentedNats.start();
-  natsServer.edit(withTwin);
+  await natsServer.edit(withTwin);
   gateway = await bootGateway({ env: { ...natsServer.env, AMQP_PROFILE: "rabbitmq" } });
 });
 afterAll(releaseAll);
@@ -64,6 +64,6 @@ it("disconnects a subscriber whose login may no longer read the queue", async ()
   const connection = await login(gateway.port, consumer);
   await (await channelOf(connection)).consume("invoices", () => undefined);
   const closed = closing(connection);
-  natsServer.edit((text) => withTwin(text).replaceAll("MSG.NEXT.AMQP.invoices", "MSG.NEXT.AMQP.another"));
+  await natsServer.edit((text) => withTwin(text).replaceAll("MSG.NEXT.AMQP.invoices", "MSG.NEXT.AMQP.another"));
   expect(await closed).toMatchObject({ code: 320, message: expect.stringContaining("does not permit") });
 });
