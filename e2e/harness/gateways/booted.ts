@@ -5,9 +5,13 @@
 
 import { homedir, platform } from "node:os";
 import { BootError, boot, createLog, parseConfig } from "@amqp/gateway";
+import { expect } from "vitest";
 import { openBooks } from "../books.ts";
 import { disownOrphan, ownOrphan, ownStop, removeFolder, temporaryFolder } from "../owned.ts";
-import { acceptedRisks, type Gateway, type GatewayOptions, keepWarning, type LogLine } from "./gateway.ts";
+import { acceptedRisks, type Gateway, type GatewayOptions, keepWarning, LONG_LEASE, type LogLine } from "./gateway.ts";
+
+/** The tests in these folders inject faults that are meant to outlast the usual lease. */
+const FAULT_FOLDERS = /[\\/]e2e[\\/](.*[\\/]faults|storage|cluster|gateways|environments|random)[\\/]/;
 
 /** A gateway that serves in this process. */
 export type BootedGateway = Omit<Gateway, "pid" | "exited" | "kill" | "crash">;
@@ -20,8 +24,9 @@ export type BootOptions = Pick<GatewayOptions, "env" | "args" | "dataDir">;
 export async function bootGateway(options: BootOptions = {}): Promise<BootedGateway> {
   const dataDir = options.dataDir ?? temporaryFolder("amqp-gateway");
   const ports = ["--port", "0", "--nats-port", "0", "--ops-port", "none"];
+  const lease = FAULT_FOLDERS.test(expect.getState().testPath ?? "") ? {} : LONG_LEASE;
   const machine = {
-    env: { ...process.env, ...acceptedRisks(options), ...options.env },
+    env: { ...process.env, ...lease, ...acceptedRisks(options), ...options.env },
     platform: platform(),
     home: homedir(),
   };

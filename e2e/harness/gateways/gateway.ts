@@ -38,6 +38,9 @@ export interface GatewayOptions {
 /** The tests' own NATS servers admit everybody and have no storage limit, unless a test says more. */
 export const DISPOSABLE_NATS = { AMQP_ALLOW_OPEN_NATS: "1", AMQP_ALLOW_UNLIMITED_STORAGE: "1" } as const;
 
+/** On a busy machine, a process can stand still for longer than the usual lease. */
+export const LONG_LEASE = { AMQP_MIN_LEASE: "10" } as const;
+
 /** Whether a gateway or command is to use a NATS server of the test's own. */
 export function isExternal({ env, args }: Pick<GatewayOptions, "env" | "args">): boolean {
   return env?.NATS_URL !== undefined || args?.some((each) => each.startsWith("--nats-url")) === true;

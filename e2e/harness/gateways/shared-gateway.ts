@@ -3,7 +3,7 @@
 
 import type { TestProject } from "vitest/node";
 import { checkAssertions } from "../books.ts";
-import { type Gateway, startGateway } from "./gateway.ts";
+import { type Gateway, LONG_LEASE, startGateway } from "./gateway.ts";
 import { isReference } from "./reference.ts";
 
 declare module "vitest" {
@@ -19,7 +19,7 @@ export async function setup({ provide, config }: TestProject): Promise<void> {
   if (isReference) return;
   // Logins that are refused come from the same address as all others: they must not delay them.
   gateway = await startGateway({
-    env: { AMQP_PROFILE: config.env?.AMQP_PROFILE, LOG_LEVEL: "info", AMQP_LOGIN_DELAY: "0" },
+    env: { AMQP_PROFILE: config.env?.AMQP_PROFILE, LOG_LEVEL: "info", AMQP_LOGIN_DELAY: "0", ...LONG_LEASE },
   });
   const { url, natsUrl, exited, lines } = gateway;
   provide("gateway", { url, natsUrl });
