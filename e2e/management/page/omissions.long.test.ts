@@ -1,6 +1,6 @@
 // In a real browser, a dialog tells its object from similar ones, and names what else its action affects.
 import { describe, expect, it } from "vitest";
-import { stakeOf, withoutBrowser } from "./browser.ts";
+import { act, stakeOf, withoutBrowser } from "./browser.ts";
 import { numbered, usePageSite } from "./site.ts";
 
 describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
@@ -21,9 +21,37 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
     await expect.poll(async () => (await site.channel.checkQueue("mixed")).messageCount).toBe(4);
     const text = await read("queues/%2F/mixed/messages", "Send back all");
     expect(text).not.toContain("would send back 4");
-    expect(text).toContain(
-      "would send back 1 message.The selection has 4 messages. Only the dead letters among them are sent back.",
-    );
+    expect(text).toContain("would send back 1 message.Messages that are no dead letters stay.");
+  });
+
+  it("sends back no more dead letters than it has counted among other messages", async () => {
+    await site.fill("assorted", numbered(30));
+    const { channel } = site;
+    await channel.assertQueue("brief", { deadLetterExchange: "", deadLetterRoutingKey: "assorted" });
+    const kill = async (total: number): Promise<void> => {
+      channel.sendToQueue("brief", Buffer.from("dead"), { expiration: 0 });
+      await expect.poll(async () => (await channel.checkQueue("assorted")).messageCount).toBe(total);
+    };
+    await kill(31);
+    const page = await site.open("queues/%2F/assorted/messages?offset=20");
+    await page.route("**/move", (route) => kill(32).then(() => route.continue()));
+    expect(await act(page, "Send back all")).toMatch(/^Moved 1 message\. 30 messages remained/);
+  });
+
+  it("keeps the entries of a move that has moved nothing", async () => {
+    await site.fill("unmoved", numbered(2));
+    const page = await site.open("queues/%2F/unmoved/messages");
+    const fields = { To: "exchange", Target: "amq.direct", "Routing key": "unbound" };
+    expect(await act(page, "Move all", fields)).toContain("2 messages remained");
+    expect(await page.getByRole("dialog").getByLabel("Routing key").inputValue()).toBe("unbound");
+  });
+
+  it("lists a pattern's mute at a queue", async () => {
+    await site.fill("hushed", []);
+    const page = await site.open("queues/%2F/hushed/settings");
+    const result = await act(page, "Mute a warning", { "For all names that match": "^hush" });
+    expect(result).toContain("for each queue that matches ^hush.");
+    expect(await act(page, /^Unmute .* that matches/)).toMatch(/^Unmuted/);
   });
 
   it("names the arguments of a binding whose key another binding shares", async () => {

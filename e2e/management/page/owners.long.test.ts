@@ -1,6 +1,6 @@
 // In a real browser, a dialog adds nothing to an object that was replaced meanwhile, and names what belongs to one.
 import { describe, expect, it } from "vitest";
-import { type Fields, fill, stakeOf, withoutBrowser } from "./browser.ts";
+import { act, type Fields, fill, stakeOf, withoutBrowser } from "./browser.ts";
 import { usePageSite } from "./site.ts";
 
 describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
@@ -23,6 +23,36 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
     await site.http.ask("PUT", path, body);
     await dialog.locator("[type=submit]").click();
     expect(await page.locator(".notice span, dialog [role=alert]").textContent()).toContain("has replaced");
+  });
+
+  it("does not take an entity whose messages have changed for a replaced one", async () => {
+    await site.http.ask("PUT", "servicebus/busy", { kind: "queue" });
+    const page = await site.open("servicebus/busy");
+    const watched = page.waitForResponse(/busy\?columns/);
+    const arrive = async (): Promise<void> => {
+      await watched;
+      await site.http.ask("POST", "servicebus/busy/send", { payload: "other", payload_encoding: "string" });
+    };
+    expect(await act(page, "Send", { Payload: "own" }, arrive)).toBe("Sent the message.");
+  });
+
+  it("offers to grant access only when it can list the users", async () => {
+    const page = await site.open("queues");
+    const { promise: isReleased, resolve: release } = Promise.withResolvers<void>();
+    await page.route(/api\/users\?/, (route) => isReleased.then(() => route.continue()));
+    const permissions = page.waitForResponse(/api\/permissions$/);
+    await page.getByRole("link", { name: "Users" }).click();
+    await permissions;
+    expect(await page.getByRole("button", { name: "Grant access" }).count()).toBe(0);
+    release();
+    await page.getByRole("button", { name: "Grant access" }).waitFor();
+  });
+
+  it("is offered for a virtual host that was created after the login", async () => {
+    const page = await site.open("queues");
+    await site.http.ask("PUT", "vhosts/late");
+    await page.getByRole("link", { name: "Virtual hosts" }).click();
+    expect(await act(page, "Delete the virtual host late")).toBe("Deleted the virtual host late.");
   });
 
   async function read(place: string, button: string | RegExp, fields: Fields = {}): Promise<string> {

@@ -55,20 +55,17 @@ export function countSelected({ path }: Source, selection: Selection): Promise<S
 /** Each origin costs a search of its own when the selection has a filter. */
 const MAX_COUNTED_ORIGINS = 10;
 
-/** Says how many of the selected messages are dead letters. */
-async function describeDead(source: Source, selection: Selection): Promise<string> {
-  const { groups, complete } = await get<DeadLetterGroups>(`${source.path}/dead-letters`);
-  const atLeast = (isComplete: boolean): string => (isComplete ? "" : "at least ");
+/** Counts the dead letters among the selected messages. */
+async function countDead(source: Source, selection: Selection): Promise<SelectionCount> {
+  const { groups, complete, scanned } = await get<DeadLetterGroups>(`${source.path}/dead-letters`);
   if (Object.keys(selection).length === 0)
-    return atLeast(complete) + messages(groups.reduce((sum, each) => sum + each.count, 0));
+    return { messages: groups.reduce((sum, each) => sum + each.count, 0), complete, scanned };
   const origins = [...new Set(groups.map(({ origin }) => origin))];
   const counts = await Promise.all(
     origins.slice(0, MAX_COUNTED_ORIGINS).map((origin) => countSelected(source, { ...selection, origin })),
   );
-  return (
-    atLeast(complete && counts.length === origins.length) +
-    messages(counts.reduce((sum, each) => sum + each.messages, 0))
-  );
+  const total = counts.reduce((sum, each) => sum + each.messages, 0);
+  return { messages: total, complete: complete && counts.length === origins.length, scanned };
 }
 
 interface MoveProps {
@@ -93,18 +90,16 @@ export function MoveActions(props: MoveProps): JSX.Element {
   const common = (verb: string) => {
     const label = suffix === undefined ? verb : `${verb} ${suffix}`;
     const stake = async (): Promise<Stake> => {
-      shown = await countSelected(source, selection);
-      const counted = `${shown.complete ? "" : "at least "}${messages(shown.messages)}`;
       // A queue can hold dead letters among other messages, which have no origin to return to.
       const mayBeMixed = verb === "Send back" && !source.isServiceBus && !("origin" in selection);
-      const affected = mayBeMixed ? await describeDead(source, selection) : counted;
+      const hasStates = source.isServiceBus && !("looping" in selection);
+      shown = await (mayBeMixed ? countDead : countSelected)(source, selection);
+      const bound = !shown.complete ? "at least " : hasStates && verb !== "Delete" ? "up to " : "";
       return [
-        `At present, this would ${verb.toLowerCase()} ${affected}.`,
-        affected !== counted && `The selection has ${counted}. Only the dead letters among them are sent back.`,
-        !shown.complete && `Only the first ${messages(shown.scanned)} were counted. The action applies to all.`,
-        source.isServiceBus &&
-          !("looping" in selection) &&
-          (verb === "Delete" ? SERVICE_BUS_DELETION : SERVICE_BUS_MOVE),
+        `At present, this would ${verb.toLowerCase()} ${bound}${messages(shown.messages)}.`,
+        mayBeMixed && "Messages that are no dead letters stay.",
+        !shown.complete && `The count has stopped after ${messages(shown.scanned)}. The action applies to all.`,
+        hasStates && (verb === "Delete" ? SERVICE_BUS_DELETION : SERVICE_BUS_MOVE),
       ];
     };
     const name = suffix === undefined ? `${verb} ${what}` : label;
@@ -182,9 +177,12 @@ export async function transfer(path: string, body: object, verb: string, running
   const { moved, skipped, missing = [] } = result;
   const total = result.total + missing.length;
   const named = `${missing.length === 1 ? "message" : "messages"} ${missing.join(", ")}`;
-  return [
+  const report = [
     moved === total ? `${verb} ${messages(moved)}.` : `${verb} ${count(moved)} of ${messages(total)}.`,
     ...skipped.map(({ cause, count: left }) => `${messages(left)} remained: ${cause}.`),
     ...(missing.length === 0 ? [] : [`Not found, perhaps because of a consumer: ${named}.`]),
   ].join(" ");
+  // The dialog stays open with its entries, which may be the cause.
+  if (moved === 0 && skipped.length > 0) throw new Error(report);
+  return report;
 }

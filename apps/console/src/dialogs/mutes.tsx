@@ -38,6 +38,12 @@ function ownerOf({ vhost, type, name }: MutedObject): Owner {
   return type === "queue" || type === "exchange" ? declaredAs(type, vhost, name) : vhostNamed(vhost);
 }
 
+function describeObject({ type, name }: MutedObject): string {
+  return type.endsWith("-pattern")
+    ? `each ${type.replace("-pattern", "")} that matches ${name}`
+    : `the ${type} ${name}`;
+}
+
 function findMute({ vhost, type, name, kind }: Omit<Mute, "after">): Promise<Mute | undefined> {
   return findIn<Mute>(pathOf("mutes", vhost), { type, name, kind });
 }
@@ -73,7 +79,7 @@ function MuteAction({ of, kind }: { readonly of: MutedObject; readonly kind?: st
         const earlier = await findMute(read(form));
         await send("PUT", pathOf("mutes", vhost, ofType, names, muted), { after });
         const period = after === null ? "" : ` It still warns after ${duration(1000 * after)}.`;
-        return `Muted ${muted} for the ${ofType} ${names}.${period}${earlier ? " This replaced its earlier mute." : ""}`;
+        return `Muted ${muted} for ${describeObject(read(form))}.${period}${earlier ? " This replaced its earlier mute." : ""}`;
       }}
     >
       <Field name="kind" label="Warning" value={kind} options={kinds[type] ?? []} />
@@ -94,14 +100,16 @@ function MuteAction({ of, kind }: { readonly of: MutedObject; readonly kind?: st
   );
 }
 
-/** Lists the mutes of one object, or all mutes if there are any. */
+/** Lists the mutes of one object with the patterns for its type, or all mutes if there are any. */
 export function Mutes({ of }: { readonly of?: MutedObject }): JSX.Element | null {
   const mayRead = useCapabilities().tags.some((tag) => READER_TAGS.includes(tag));
   const { data = [] } = useLive<readonly Mute[]>(
     mayRead ? pathOf("mutes", ...(of ? [of.vhost] : [])) : undefined,
     POLL_INTERVAL_MS,
   );
-  const items = data.filter(({ type, name }) => of === undefined || (type === of.type && name === of.name));
+  const items = data.filter(
+    ({ type, name }) => of === undefined || (type === of.type && name === of.name) || type === `${of.type}-pattern`,
+  );
   if (!mayRead || (of === undefined && items.length === 0)) return null;
   return (
     <section>
@@ -113,7 +121,7 @@ export function Mutes({ of }: { readonly of?: MutedObject }): JSX.Element | null
       )}
       <Table
         caption="Muted warnings"
-        columns={of ? COLUMNS : [...PLACE, ...COLUMNS]}
+        columns={of ? COLUMNS : COLUMNS.toSpliced(1, 0, VHOST_COLUMN)}
         items={items}
         none="No warning is muted."
       />
@@ -121,12 +129,10 @@ export function Mutes({ of }: { readonly of?: MutedObject }): JSX.Element | null
   );
 }
 
-const PLACE: readonly Column<Mute>[] = [
-  { title: "Object", cell: ({ type, name }) => <span class="long">{`${type} ${name}`}</span> },
-  { title: "Virtual host", cell: ({ vhost }) => vhost },
-];
+const VHOST_COLUMN: Column<Mute> = { title: "Virtual host", cell: ({ vhost }) => vhost };
 
 const COLUMNS: readonly Column<Mute>[] = [
+  { title: "Object", cell: (mute) => <span class="long">{describeObject(mute)}</span> },
   { title: "Warning", cell: ({ kind }) => kind },
   { title: "Warns after", cell: ({ after }) => (after === null ? "never" : duration(1000 * after)) },
   actionsColumn((mute) => <Unmute mute={mute} />),
@@ -134,7 +140,7 @@ const COLUMNS: readonly Column<Mute>[] = [
 
 function Unmute({ mute }: { readonly mute: Mute }): JSX.Element {
   const { vhost, type, name, kind, after } = mute;
-  const what = `${kind} for the ${type} ${name}`;
+  const what = `${kind} for ${describeObject(mute)}`;
   return (
     <Confirm
       label="Unmute"

@@ -14,8 +14,8 @@ export interface Owner {
 /** A user has no instance, but the salt of its password tells it from an earlier one of that name. */
 interface Identity {
   readonly name: string;
-  readonly instance?: number;
-  readonly password_hash?: string;
+  readonly instance?: number | undefined;
+  readonly password_hash?: string | undefined;
 }
 
 export const userNamed = (name: Owner["name"]): Owner => ({ kind: "user", path: "users", name });
@@ -38,7 +38,8 @@ export const CHOSEN_OWNERS: readonly Owner[] = [
 
 async function read({ path }: Owner): Promise<readonly Identity[]> {
   const found = await find<Identity | readonly Identity[]>(`${path}?columns=name,instance,password_hash`);
-  return [found ?? []].flat();
+  // The report of an entity has all its fields, and some of them change by themselves.
+  return [found ?? []].flat().map(({ name, instance, password_hash }) => ({ name, instance, password_hash }));
 }
 
 /** Reads the object now. The returned function rejects if another one has taken its name since. */

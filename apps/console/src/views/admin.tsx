@@ -6,7 +6,7 @@ import { pathOf, send } from "../api/api.ts";
 import { useCapabilities } from "../api/capabilities.ts";
 import { checkInstance, checkUnchanged, findIn, save } from "../api/changes.ts";
 import { useLive } from "../api/live.ts";
-import { actionsColumn, type Column, LiveTable, Section, Table } from "../components/table.tsx";
+import { actionsColumn, type Column, LiveTable, Section, Table, Waiting } from "../components/table.tsx";
 import { Action } from "../dialogs/action.tsx";
 import { Confirm, Remove } from "../dialogs/confirm.tsx";
 import { Checks, Field } from "../dialogs/fields.tsx";
@@ -21,6 +21,11 @@ interface User {
   readonly tags: readonly string[];
   /** Its salt tells a user from an earlier one of that name. */
   readonly password_hash: string;
+}
+
+interface VirtualHost {
+  readonly name: string;
+  readonly instance?: number;
 }
 
 type Permission = Readonly<Record<"user" | "vhost" | (typeof RIGHTS)[number], string>>;
@@ -52,7 +57,9 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
   const users = useLive<readonly User[]>(USERS, 0);
   const permissions = useLive<readonly Permission[]>("permissions", 0);
   const hasProfile = useCapabilities().policies;
-  const names = users.data?.map(({ name }) => name) ?? [];
+  // An open dialog keeps its choices, so none may open before they are known.
+  if (users.data === undefined || vhosts.length === 0) return <Waiting error={users.error} />;
+  const names = users.data.map(({ name }) => name);
   const userColumns: readonly Column<User>[] = [
     { title: "Name", cell: ({ name }) => name },
     { title: "Tags", cell: ({ tags }) => tags.join(", ") },
@@ -102,7 +109,7 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
       </section>
       <Section
         title="Permissions"
-        tools={<EditPermission users={names} vhosts={vhosts} granted={permissions.data ?? []} />}
+        tools={permissions.data && <EditPermission users={names} vhosts={vhosts} granted={permissions.data} />}
       >
         <LiveTable
           live={permissions}
@@ -221,26 +228,21 @@ function PermissionFields({ users, vhosts, granted }: EditPermissionProps): JSX.
   );
 }
 
-export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] }): JSX.Element {
+export function VirtualHosts(): JSX.Element {
   const isEditable = useCapabilities().policies;
-  const shown = useLive<readonly { name: string; instance?: number }[]>("vhosts?columns=name,instance", 0).data;
-  const columns: readonly Column<string>[] = [
-    { title: "Name", cell: (name) => <a href={linkTo("queues", name)}>{name}</a> },
+  const live = useLive<readonly VirtualHost[]>("vhosts?columns=name,instance", 0);
+  const { data: vhosts } = live;
+  if (vhosts === undefined) return <Waiting error={live.error} />;
+  const columns: readonly Column<VirtualHost>[] = [
+    { title: "Name", cell: ({ name }) => <a href={linkTo("queues", name)}>{name}</a> },
     actionsColumn(
-      (name) =>
-        name !== "/" &&
-        shown !== undefined && (
+      ({ name, instance }) =>
+        name !== "/" && (
           <Remove
             what={`the virtual host ${name}`}
             path={pathOf("vhosts", name)}
             stake={() => vhostStake(name)}
-            check={() =>
-              checkInstance(
-                `the virtual host ${name}`,
-                pathOf("vhosts", name),
-                shown.find((each) => each.name === name) ?? { instance: 0 },
-              )
-            }
+            check={() => checkInstance(`the virtual host ${name}`, pathOf("vhosts", name), { instance })}
             warning="All its queues, messages, exchanges and settings will be deleted, and its connections closed."
             tag="administrator"
           />
@@ -269,7 +271,7 @@ export function VirtualHosts({ vhosts }: { readonly vhosts: readonly string[] })
         )}
       </div>
       <Table caption="Virtual hosts" columns={isEditable ? columns : columns.slice(0, 1)} items={vhosts} none="" />
-      {isEditable && <Limits kind="vhost" owners={vhosts} />}
+      {isEditable && <Limits kind="vhost" owners={vhosts.map(({ name }) => name)} />}
     </>
   );
 }
