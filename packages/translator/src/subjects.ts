@@ -67,12 +67,21 @@ export function fromSubject(
   if (!subject.startsWith(root) || subject.charCodeAt(root.length) !== 0x2e) return undefined;
   const start = root.length + 1;
   const dot = subject.indexOf(".", start);
-  const word = dot < 0 ? subject.slice(start) : subject.slice(start, dot);
-  if (word !== "_" && !isWord("exchange", word)) return undefined;
+  const exchange = exchangeOf(dot < 0 ? subject.slice(start) : subject.slice(start, dot));
+  if (exchange === undefined) return undefined;
   const words = dot < 0 ? "" : subject.slice(dot + 1);
   // An empty last word is not a subject; the empty key is spelled without it.
   if (dot >= 0 && words === "") return undefined;
   const routingKey = unescapeKey(words);
   if (isTooLong(routingKey)) return undefined;
-  return { exchange: word === "_" ? "" : toName(word), routingKey };
+  return { exchange, routingKey };
+}
+
+/** Messages with different keys mostly come from the same exchange, whose escapes are slow to check. */
+let latest: { readonly word: string; readonly exchange: string | undefined } = { word: "_", exchange: "" };
+
+function exchangeOf(word: string): string | undefined {
+  if (word === "_") return "";
+  if (word !== latest.word) latest = { word, exchange: isWord("exchange", word) ? toName(word) : undefined };
+  return latest.exchange;
 }
