@@ -42,7 +42,8 @@ export class Sequences {
   /** Returns the first `count` sequences. */
   head(count: number): number[] {
     const found: number[] = [];
-    for (let next = this.first; next !== undefined && found.length < count; next = this.next(next)) found.push(next);
+    for (let index = this.#head; index < this.#bounds.length && found.length < count; index += 2)
+      for (let next = this.#at(index); next <= this.#at(index + 1) && found.length < count; next++) found.push(next);
     return found;
   }
 
