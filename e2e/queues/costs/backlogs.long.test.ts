@@ -18,8 +18,8 @@ interface Shape {
 async function fill({ queues, hasIds = false, gateways = 1 }: Shape) {
   const tap = await NatsTap.start((await server("")).port);
   const env = { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: undefined };
-  const channels: ConfirmChannel[] = [];
-  while (channels.length < gateways) channels.push(await channelOn(await gateway(env)));
+  const started = await Array.fromAsync({ length: gateways }, () => gateway(env));
+  const channels = await Array.fromAsync(started, (each) => channelOn(each));
   const channelOf = (index: number) => channels[index % gateways] as ConfirmChannel;
   const indexes = Array.from({ length: queues }, (_, index) => index);
   for (const index of indexes) {
@@ -40,6 +40,14 @@ async function fill({ queues, hasIds = false, gateways = 1 }: Shape) {
   await channelOf(0).waitForConfirms();
   return {
     indexes,
+    /** Counts one queue after another on a new gateway. Resolves to the bytes read for each byte of all bodies. */
+    async countAfterRestart() {
+      for (const each of started) await each.stop();
+      const channel = await channelOn(await gateway(env));
+      tap.receivedBytes = 0;
+      for (const index of indexes) expect((await channel.checkQueue(`q${index}`)).messageCount).toBe(numbers.length);
+      return tap.receivedBytes / (MESSAGES * BODY_BYTES);
+    },
     count: () => Promise.all(indexes.map((index) => channelOf(index).checkQueue(`q${index}`))),
     /** Consumes these queues to their ends. Resolves to the bytes that were read for each byte of their bodies. */
     async drain(some: readonly number[]) {
@@ -70,4 +78,9 @@ it("counted backlogs with an id in each key share the reads of their bodies", as
   const { indexes, count, drain } = await fill({ queues: 8, hasIds: true });
   await count();
   expect(await drain(indexes)).toBeLessThan(2);
+});
+
+it("backlogs with an id in each key that are counted one after another are read once", async () => {
+  const { countAfterRestart } = await fill({ queues: 8, hasIds: true });
+  expect(await countAfterRestart()).toBeLessThan(2);
 });

@@ -1,10 +1,14 @@
 // The parts of the reader that have no I/O.
 
+import { fake, real } from "@amqp/harness/fake.ts";
 import { randomOf } from "@amqp/harness/random.ts";
+import type { Binding, Queue, Topology } from "@amqp/topology";
 import { expect, it } from "vitest";
-import type { Range } from "../src/ports/records/checkpoint.ts";
+import { NO_CHECKPOINT, type Range } from "../src/ports/records/checkpoint.ts";
+import { Feed } from "../src/reader/feed.ts";
 import { RecentMessages, toPulled } from "../src/reader/recent.ts";
 import { Sequences } from "../src/reader/sequences.ts";
+import { Standby } from "../src/reader/standby.ts";
 
 it.for([1, 2, 3, 4, 5])("runs of sequences behave as a plain list, with seed %i", (seed) => {
   const random = randomOf(seed, "sequences");
@@ -67,4 +71,36 @@ it.for([
   expect(recent.since(above)).toHaveLength(count - above / 2);
   expect([0, 1, 2].map((offset) => recent.peek(above + offset)?.sequence)).toEqual([undefined, undefined, above + 2]);
   recent.dropUpTo(count * 2);
+});
+
+it.for<[change: string, listed: number[]]>([
+  ["nothing", [4]],
+  ["the queue's record", []],
+  ["its bindings", []],
+])("after a change of %s, a standby hands over the unsettled messages %j", ([change, listed]) => {
+  let queue = real({ name: "q", from: 0, reader: "key", epoch: "key" } as Queue);
+  let bindings: Binding[] = [];
+  const topology: Topology = fake({
+    queues: () => [queue],
+    queue: () => queue,
+    bindingsOf: () => bindings,
+    filters: () => ["s"],
+    holds: () => true,
+  });
+  const standby = new Standby(topology, new Set(), 1, 4);
+  // The message 3 is offered out of turn at first, and 5 lies beyond the end.
+  for (const [sequence, above] of [
+    [3, 2],
+    [2, 1],
+    [3, 2],
+    [4, 3],
+    [5, 4],
+  ] as const)
+    standby.offer(messageAt(sequence, 1), above);
+  if (change === "the queue's record") queue = real({ ...queue });
+  if (change === "its bindings") bindings = [];
+  const checkpoint = () => ({ ...NO_CHECKPOINT, settled: [[2, 3] as const] });
+  const feed = new Feed(fake({ name: "q", topology, checkpoint, grew: () => undefined }), 2);
+  standby.handOver(feed);
+  expect([feed.sequences.head(9), feed.position]).toEqual([listed, listed.at(-1) ?? 2]);
 });

@@ -83,5 +83,6 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "filter-outdated": [["reader/stream-reader.ts", "feed.lane?.dropFilters();", ""]],
   "filter-restored": [["reader/stream-reader.ts", " || position < this.#unfilteredUpTo", ""]],
   "filter-joined": [["reader/lane.ts", "this.#filteredUpTo = message.sequence", "undefined"]],
+  "standby-late": [["reader/standby.ts", " || feed.position < this.#above", ""]],
   "range-lost": [["reader/reader-storage.ts", "level.passed(message.sequence - 1)", "undefined"]],
 };

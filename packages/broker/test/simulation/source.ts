@@ -17,6 +17,7 @@ const LIMITS: Record<string, Record<string, readonly number[]>> = {
     NEAR_SEQUENCES: [0, 3],
     SEEK_COST_MESSAGES: [0],
     REPORT_COST_MESSAGES: [0],
+    STANDBY_COST_MESSAGES: [0],
     JOINABLE_SEQUENCES: [0],
     MAX_IDLE_TICKS: [0, 2],
     MAX_RUNS: [1],

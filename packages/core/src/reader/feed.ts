@@ -97,6 +97,19 @@ export class Feed {
     return true;
   }
 
+  /** Continues with another list of the same queue, which must begin at or below this one's position. */
+  append(other: Feed): void {
+    const { position } = this;
+    for (let next = other.sequences.next(position); next !== undefined; next = other.sequences.next(next)) {
+      this.sequences.push(next);
+      this.added++;
+    }
+    this.#undecided = this.#undecided.concat(other.#undecided.filter(({ sequence }) => sequence > position));
+    this.moveTo(other.position);
+    this.review();
+    this.owner.grew();
+  }
+
   /** Advances the position. The caller knows that the feed lacks no message up to that sequence. */
   moveTo(sequence: number): void {
     this.#position = Math.max(this.#position, sequence);

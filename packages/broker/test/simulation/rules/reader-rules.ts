@@ -97,6 +97,19 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     );
   },
 
+  "standby-late: a queue takes no list that begins above its position": async () => {
+    setLimit("reader/stream-reader.ts NEAR_SEQUENCES", 0);
+    setLimit("reader/stream-reader.ts STANDBY_COST_MESSAGES", 0);
+    const { client, connect, restartAll } = await prepare();
+    for (let round = 0; round < 40; round++) {
+      if (round === 20) await client.purge("work");
+      for (const queue of ["work", "unread"]) await client.publish("", queue);
+    }
+    await restartAll();
+    const counter = connect();
+    deepStrictEqual([await counter.count("work"), await counter.count("unread")], [20, 40]);
+  },
+
   "a lane with too many filters reads whole exchanges, and so no checkpoints": async () => {
     setLimit("reader/stream-reader.ts MAX_LANE_FILTERS", 2);
     const { site, client, received } = await filterLane(["one", "other"]);
