@@ -11,15 +11,59 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
   const statusOf = async (path: string): Promise<number> => (await site.http.ask("GET", path)).status;
 
   /** Submits the dialog, and resolves to what it had said was at stake. */
-  async function confirm(place: string, button: string): Promise<string> {
+  async function confirm(place: string, button: string | RegExp): Promise<string> {
     const page = await site.open(place);
     let stake = "";
     const result = await act(page, button, {}, async () => {
       stake = await stakeOf(page);
     });
-    expect(result).toMatch(/^(Closed|Deleted|Restarted) /);
+    expect(result).toMatch(/^(Closed|Deleted|Removed|Restarted) /);
     return stake;
   }
+
+  it.for(["queue", "exchange", "binding", "connection"] as const)(
+    "names what ends further up with a %s",
+    async (kind) => {
+      const [top, upper, lower, last] = ["delays", "upper", "lower", "last"].map((name) => `${kind}-${name}`) as [
+        string,
+        string,
+        string,
+        string,
+      ];
+      await site.addUser(last, "", ALL);
+      const client = await connect(site.gateway.url.replace("guest:guest", `${last}:${PASSWORD}`));
+      client.on("error", () => undefined);
+      onTestFinished(() => client.close().catch(() => undefined));
+      const channel = await client.createConfirmChannel();
+      await channel.assertExchange(top, "x-delayed-message", { arguments: { "x-delayed-type": "fanout" } });
+      for (const name of [upper, lower]) await channel.assertExchange(name, "fanout", { autoDelete: true });
+      await channel.assertExchange(`${kind}-main`, "direct", { alternateExchange: lower });
+      await channel.assertQueue(`${kind}-work`, { deadLetterExchange: upper });
+      await channel.bindExchange(upper, top, "");
+      await channel.bindExchange(lower, upper, "");
+      if (kind === "exchange")
+        await channel.bindExchange((await channel.assertExchange(last, "fanout")).exchange, lower, "");
+      else
+        await channel.bindQueue(
+          (await channel.assertQueue(last, { exclusive: kind === "connection" })).queue,
+          lower,
+          "",
+        );
+      channel.publish(top, "", Buffer.from("x"), { headers: { "x-delay": 3_600_000 } });
+      await channel.waitForConfirms();
+      const stake = await {
+        queue: () => confirm(`queues/%2F/${last}`, "Delete queue"),
+        exchange: () => confirm(`exchanges/%2F/${last}`, "Delete exchange"),
+        binding: () => confirm(`queues/%2F/${last}/routing`, /^Unbind/),
+        connection: () => confirm("admin", `Delete the user ${last}`),
+      }[kind]();
+      expect(stake).toMatch(new RegExp(`deleted with their last binding: ${lower}.+${upper}\\.`));
+      expect(stake).toContain(`${lower} is the alternate exchange of: ${kind}-main.`);
+      expect(stake).toContain(`would lose their dead letters: ${kind}-work.`);
+      expect(stake).toContain(`The exchange ${top} holds 1 delayed message.`);
+      await expect.poll(() => statusOf(`exchanges/%2F/${upper}`)).toBe(404);
+    },
+  );
 
   it.for(["connection", "user"])("names the auto-delete queue that ends with a %s", async (kind) => {
     const [own, shared] = [`${kind}-own`, `${kind}-shared`];

@@ -68,7 +68,7 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
     for (const body of numbered(2))
       site.channel.publish("delays", "key", Buffer.from(body), { headers: { "x-delay": 3_600_000 } });
     await site.channel.waitForConfirms();
-    expect(await read("queues/%2F/later/routing", /^Unbind/)).toContain("The exchange holds 2 delayed messages.");
+    expect(await read("queues/%2F/later/routing", /^Unbind/)).toContain(" holds 2 delayed messages.");
   });
 
   it.for(["Edit", "Delete"])("names the exchanges of a policy before %s", async (verb) => {

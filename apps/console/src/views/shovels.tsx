@@ -249,7 +249,9 @@ function NewShovel({ kind, vhost }: { readonly kind: Kind; readonly vhost: strin
       isPrimary={kind === MESSAGES}
       heading="New"
       what={kind.label.replace("New ", "")}
-      stake={async (form) => [(await sourceLine(read(form))) ?? "The source is no existing queue of this broker."]}
+      stake={async (form) => [
+        (await sourceLine(read(form))) ?? "It takes no messages out of an existing queue of this broker.",
+      ]}
       verb="Start"
       owners={[vhostNamed(vhost)]}
       tag={kind.tag}

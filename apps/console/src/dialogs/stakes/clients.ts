@@ -2,6 +2,7 @@
 import { type Connection, type Consumer, get, pathOf } from "../../api/api.ts";
 import { plural } from "../../words.ts";
 import type { Line, Stake } from "../at-stake.ts";
+import { afterQueues } from "./routes.ts";
 import {
   type CountedQueue,
   countsOf,
@@ -50,6 +51,7 @@ async function closing(connections: readonly Connection[], vhost: string | undef
     `At present, this would close ${plural(connections.length, "connection")} with ${plural(unacked, "unacknowledged message")}.`,
     naming(`It would delete ${describeCount(heldIn(owned))} with these exclusive queues`, exclusive),
     naming(`It would delete ${describeCount(heldIn(abandoned))} with these auto-delete queues`, abandoned),
+    ...(await afterQueues([...exclusive, ...abandoned])),
   ];
 }
 

@@ -41,6 +41,13 @@ export async function countsOf(queues: readonly DeclaredQueue[], vhost?: string)
   return all.filter((queue) => wanted.has(pathTo(queue)));
 }
 
+export function settingOf(
+  { arguments: args, effective_policy_definition: policy }: DeclaredQueue,
+  key: string,
+): unknown {
+  return args[`x-${key}`] ?? policy[key];
+}
+
 /** Null if a queue could not be counted. */
 export function heldIn(queues: readonly Counts[]): number | null {
   if (queues.some(({ messages_ready: ready }) => ready === null)) return null;

@@ -3,6 +3,7 @@ import { get, pathOf, type Queue } from "../../api/api.ts";
 import { find } from "../../api/changes.ts";
 import { messages } from "../../words.ts";
 import type { Line, Stake } from "../at-stake.ts";
+import { afterQueues } from "./routes.ts";
 import { describeCount, parseLocalUri } from "./shared.ts";
 
 type Value = Readonly<Record<string, unknown>>;
@@ -57,6 +58,7 @@ export async function shovelStake(vhost: string, name: string, value: Value, nex
     `At present, it has ${describeCount(pending ?? null)} pending.`,
     backlog(),
     former && former + fate,
+    ...(source?.auto_delete ? await afterQueues([source]) : []),
     next !== undefined && leavesQueue && (await sourceLine(next)),
   ];
 }

@@ -1,47 +1,11 @@
 /** What is at stake when a queue, an exchange, a binding, an outlet or a virtual host is deleted. */
-import {
-  type Binding,
-  type Connection,
-  type Delayed,
-  type Exchange,
-  get,
-  type Outlet,
-  type Page,
-  pathOf,
-  type Queue,
-} from "../../api/api.ts";
-import { getVisible } from "../../api/changes.ts";
+import { type Binding, type Connection, type Exchange, get, type Outlet, pathOf, type Queue } from "../../api/api.ts";
 import { messages, plural } from "../../words.ts";
-import type { Line, Stake } from "../at-stake.ts";
-import { countsOf, type DeclaredQueue, heldIn, naming, queuesIn, shovelsWith, wouldDelete } from "./shared.ts";
+import type { Stake } from "../at-stake.ts";
+import { afterBindings, afterQueues, bindingsTo, countBindingsFrom, delayedFor } from "./routes.ts";
+import { countsOf, heldIn, naming, queuesIn, settingOf, shovelsWith, wouldDelete } from "./shared.ts";
 
 const NONE_DELAYED = { messages: 0, complete: true };
-
-/** A user may delete an object whose delayed messages it may not read. */
-function delayedFor(path: string): Promise<Pick<Delayed, "messages" | "complete">> {
-  return get<Delayed>(`${path}/delayed`).catch(() => ({ messages: 0, complete: false }));
-}
-
-function settingOf({ arguments: args, effective_policy_definition: policy }: DeclaredQueue, key: string): unknown {
-  return args[`x-${key}`] ?? policy[key];
-}
-
-/** Names the auto-delete exchanges that have no bindings but these, which lead to one queue or exchange. */
-async function lastBindings(vhost: string, bindings: readonly Binding[]): Promise<Line> {
-  const incoming = bindings.filter(({ source }) => source !== "");
-  if (incoming.length === 0) return false;
-  const exchanges = await get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,auto_delete`);
-  const ending = exchanges.map(async ({ name, auto_delete: autoDelete }) => {
-    const own = autoDelete ? incoming.filter(({ source }) => source === name).length : 0;
-    if (own === 0) return [];
-    const all = await get<Page<Binding>>(`${pathOf("exchanges", vhost, name)}/bindings/source?page=1&page_size=1`);
-    return all.total_count === own ? [{ name }] : [];
-  });
-  return naming(
-    "These auto-delete exchanges would be deleted with their last binding",
-    (await Promise.all(ending)).flat(),
-  );
-}
 
 /** `mayDelay` is as for {@link queueStake}. */
 export async function purgeStake(path: string, mayDelay: boolean): Promise<Stake> {
@@ -58,90 +22,54 @@ export async function purgeStake(path: string, mayDelay: boolean): Promise<Stake
 /** `mayDelay`: the broker has the profile in which a quorum queue delays its retries. */
 export async function queueStake(vhost: string, name: string, mayDelay: boolean): Promise<Stake> {
   const path = pathOf("queues", vhost, name);
-  const [queue, bindings, queues, shovels] = await Promise.all([
+  const [queue, routes, queues, shovels] = await Promise.all([
     get<Queue>(path),
-    get<readonly Binding[]>(`${path}/bindings`),
+    afterQueues([{ vhost, name }]),
     queuesIn(vhost),
     shovelsWith((end) => end.vhost === vhost && end.queue === name),
   ]);
   const delayed = mayDelay && queue.type === "quorum" ? await delayedFor(path) : NONE_DELAYED;
   const held = heldIn([queue]);
-  const sources = queues.filter((each) => {
-    const [exchange, key] = [settingOf(each, "dead-letter-exchange"), settingOf(each, "dead-letter-routing-key")];
-    if (exchange === "") return key === name;
-    return each.name !== name && bindings.some(({ source }) => source === exchange);
-  });
+  const sources = queues.filter(
+    (each) => settingOf(each, "dead-letter-exchange") === "" && settingOf(each, "dead-letter-routing-key") === name,
+  );
   return [
     wouldDelete(held === null ? null : held + delayed.messages, delayed.complete),
     queue.consumers > 0 && `It would cancel ${plural(queue.consumers, "consumer")}.`,
     naming("These queues may lose their dead letters, which can arrive here", sources),
-    await lastBindings(vhost, bindings),
+    ...routes,
     naming("These shovels use it", shovels),
   ];
 }
 
 export async function exchangeStake(vhost: string, name: string): Promise<Stake> {
   const path = pathOf("exchanges", vhost, name);
-  const [{ type }, outgoing, incoming, queues, exchanges, outlets, shovels] = await Promise.all([
+  const [{ type }, outgoing, incoming] = await Promise.all([
     get<Exchange>(path),
-    get<Page<Binding>>(`${path}/bindings/source?page=1&page_size=1`),
-    get<readonly Binding[]>(`${path}/bindings/destination`),
-    queuesIn(vhost),
-    get<readonly Exchange[]>(`${pathOf("exchanges", vhost)}?columns=name,alternate_exchange`),
-    getVisible<Outlet>(pathOf("outlets", vhost)),
-    shovelsWith((end) => end.vhost === vhost && end.exchange === name),
+    countBindingsFrom(vhost, name),
+    bindingsTo(vhost, name),
   ]);
   const delayed = type === "x-delayed-message" ? await delayedFor(path) : undefined;
-  const sources = queues.filter((each) => settingOf(each, "dead-letter-exchange") === name);
   return [
-    `It has ${plural(outgoing.total_count + incoming.length, "binding")}.`,
+    `It has ${plural(outgoing + incoming.length, "binding")}.`,
     delayed && wouldDelete(delayed.messages, delayed.complete),
-    naming("These queues dead-letter into it, and would lose their dead letters", sources),
-    await lastBindings(
-      vhost,
-      incoming.filter(({ source }) => source !== name),
-    ),
-    naming(
-      "It is the alternate exchange of",
-      exchanges.filter((each) => each.alternate_exchange === name),
-    ),
-    naming(
-      "These outlets would get no more messages",
-      outlets.filter(({ exchange }) => exchange === name),
-    ),
-    naming("These shovels use it", shovels),
+    ...(await afterBindings(vhost, incoming, { exchange: name })),
   ];
 }
 
-export async function bindingStake(
-  vhost: string,
-  { source, destination, destination_type: type }: Binding,
-): Promise<Stake> {
-  const path = pathOf("exchanges", vhost, source);
-  const [exchange, { total_count: total }, between, queues] = await Promise.all([
-    get<Exchange>(path),
-    get<Page<Binding>>(`${path}/bindings/source?page=1&page_size=1`),
+export async function bindingStake(vhost: string, binding: Binding): Promise<Stake> {
+  const { source, destination, destination_type: type } = binding;
+  const [exchange, total, between, routes] = await Promise.all([
+    get<Exchange>(pathOf("exchanges", vhost, source)),
+    countBindingsFrom(vhost, source),
     get<readonly Binding[]>(pathOf("bindings", vhost, "e", source, type.charAt(0), destination)),
-    queuesIn(vhost),
+    afterBindings(vhost, [binding]),
   ]);
-  const { messages: delayed, complete } = exchange.type === "x-delayed-message" ? await delayedFor(path) : NONE_DELAYED;
-  const isUnrouted = exchange.alternate_exchange === undefined;
+  const isLast = total === 1 && !exchange.auto_delete && exchange.alternate_exchange === undefined;
   return [
     `The ${type} would keep ${plural(Math.max(0, between.length - 1), "other binding")} to this exchange.`,
-    total === 1 &&
-      exchange.auto_delete &&
-      `The auto-delete exchange ${source} would be deleted with this last binding.`,
-    total === 1 &&
-      !exchange.auto_delete &&
-      isUnrouted &&
-      "This is the exchange's last binding, so it would route to no queue.",
-    (delayed > 0 || !complete) &&
-      `The exchange holds ${complete ? "" : "at least "}${plural(delayed, "delayed message")}. Those that match no binding when they are due will be dropped.`,
-    isUnrouted &&
-      naming(
-        "These queues dead-letter into the exchange, and may lose the dead letters that match no binding",
-        queues.filter((each) => settingOf(each, "dead-letter-exchange") === source),
-      ),
+    isLast && "This is the exchange's last binding, so it would route to no queue.",
+    ...routes,
   ];
 }
 
