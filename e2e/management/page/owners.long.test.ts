@@ -50,6 +50,7 @@ describe.skipIf(withoutBrowser !== undefined)("a dialog", () => {
 
   it("is offered for a virtual host that was created after the login", async () => {
     const page = await site.open("queues");
+    await page.getByRole("button", { name: "New queue" }).waitFor();
     await site.http.ask("PUT", "vhosts/late");
     await page.getByRole("link", { name: "Virtual hosts" }).click();
     expect(await act(page, "Delete the virtual host late")).toBe("Deleted the virtual host late.");
