@@ -7,8 +7,14 @@ const OTHER_BROKER = "e2e/shovels/faults/other-broker.test.ts";
 const REPLAYS = "e2e/shovels/replays.test.ts";
 
 export const SHOVEL_FAULTS: Faults = {
+  "lapse-stops-the-only-shovel": {
+    patches: [[`${SHOVELS}/runner.ts`, "this.#root.inspector.isAlone ? pump?.hasTemporarySource : ", ""]],
+    file: "e2e/shovels/faults/event-source-failure.test.ts",
+    title: "the only gateway forwards the events that arrived while it had lost its lease",
+    failure: "the count of the shovel that was never stopped",
+  },
   "lost-lead-ends-a-temporary-queue": {
-    patches: [[`${SHOVELS}/runner.ts`, "leads || pump?.needsTemporaryQueue === true", "leads"]],
+    patches: [[`${SHOVELS}/runner.ts`, "leads || this.#outlastsLead(pump)", "leads"]],
     file: "e2e/shovels/faults/lost-lead.test.ts",
     title: "a former leader forwards what it has collected",
     failure: "the messages that both leaders hold",

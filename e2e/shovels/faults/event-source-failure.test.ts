@@ -61,6 +61,12 @@ it("the only gateway forwards the events that arrived while it had lost its leas
   }
   await until(() => gateway.lines.some(({ msg }) => msg.includes("has a lease again")));
   await expect.poll(() => http.get("queues/%2F/shop")).toMatchObject({ messages: 200 });
+  // A stop would leave the events only one brief attempt, and begin a new count.
+  const { forwarded } = await until(async () => {
+    const status = await stateOf(http, "shop")();
+    return status.state === "running" && status.pending === 0 && status;
+  });
+  expect(forwarded, "the count of the shovel that was never stopped").toBe(200);
 });
 
 it("each of two brokers that import a subject gets all of its events", async () => {

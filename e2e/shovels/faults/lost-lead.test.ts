@@ -20,7 +20,7 @@ async function publish({ channel }: Awaited<ReturnType<typeof serve>>, text: str
   await channel.waitForConfirms();
 }
 
-it("an outage of NATS loses nothing of another broker's exchange, and a subject's loss stays counted", async () => {
+it("an outage of NATS loses nothing that waits in the shovels of another broker's exchange or of a subject", async () => {
   const [server, farServer] = await Promise.all([startNats(), startNats()]);
   const proxy = await startProxy("127.0.0.1", Number(new URL(server.url).port));
   try {
@@ -33,20 +33,32 @@ it("an outage of NATS loses nothing of another broker's exchange, and a subject'
     (await server.connect()).publish("shop");
     await expect.poll(stateOf(http, "subject")).toMatchObject({ pending: 1 });
     proxy.stall(["to-server", "to-client"]);
-    await until(() => gateway.lines.some(({ msg, shovel }) => shovel === "subject" && msg.includes("has lost")));
+    await until(() => gateway.lines.some(({ msg }) => msg.includes("lease lapsed")));
     await publish(far, "during");
     proxy.stall([]);
     await until(() => gateway.lines.some(({ msg }) => msg.includes("has a lease again")));
     await (await near.open()).assertQueue("out");
     await expect.poll(stateOf(http, "far")).toMatchObject({ state: "running", pending: 0 });
-    await expect.poll(stateOf(http, "subject")).toMatchObject({ state: "running" });
-    expect.soft(await stateOf(http, "subject")(), "the subject's shovel").toMatchObject({ failed: 1 });
+    await expect.poll(stateOf(http, "subject")).toMatchObject({ state: "running", pending: 0 });
     await expect
       .poll(() => http.get("queues/%2F/out"), { message: "the forwarded messages" })
-      .toMatchObject({ messages: 2 });
+      .toMatchObject({ messages: 3 });
   } finally {
     await proxy.close();
   }
+});
+
+it("the events that end with a subject's shovel stay counted after its restart", async () => {
+  const server = await startNats();
+  const { http, channel } = await serve({ NATS_URL: server.url });
+  await define(http, "subject", fromNats("shop", "out", { ...EVENTS, "dest-predeclared": true }), "blocked");
+  (await server.connect()).publish("shop");
+  await expect.poll(stateOf(http, "subject")).toMatchObject({ pending: 1 });
+  await http.ask("DELETE", "shovels/vhost/%2F/subject/restart");
+  await expect.poll(stateOf(http, "subject")).toMatchObject({ state: "blocked", pending: 0 });
+  await channel.assertQueue("out");
+  await expect.poll(stateOf(http, "subject")).toMatchObject({ state: "running" });
+  expect(await stateOf(http, "subject")(), "the subject's shovel").toMatchObject({ failed: 1 });
 });
 
 it("a former leader forwards what it has collected from another broker's exchange, and then ends its queue", async () => {
