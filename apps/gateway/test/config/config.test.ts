@@ -35,6 +35,7 @@ describe("defaults", () => {
       streamMaxBytes: undefined,
       streamKeep: undefined,
       natsTimeout: 30_000,
+      minLeaseMs: 3_000,
       workers: 1,
       limits: {
         connections: 10_000,
