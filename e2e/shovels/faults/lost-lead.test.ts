@@ -75,12 +75,13 @@ it("a former leader forwards what it has collected from another broker's exchang
     process.kill(leader.pid, "SIGCONT");
   }
   await expect.poll(sources).toHaveLength(1);
-  await publish(other, "after");
   await expect
     .poll(stateOf(http, "far"), { message: "the messages that both leaders hold" })
-    .toMatchObject({ state: "blocked", pending: 2 });
+    .toMatchObject({ state: "blocked", pending: 1 });
   await channel.assertQueue("out");
   await until(async () => (await http.ask("GET", `queues/%2F/${former}`)).status === 404);
+  // Until then, both leaders may collect a message.
+  await publish(other, "after");
   await expect
     .poll(() => http.get("queues/%2F/out"), { message: "the forwarded messages" })
     .toMatchObject({ messages: 2 });
