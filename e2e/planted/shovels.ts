@@ -16,8 +16,8 @@ export const SHOVEL_FAULTS: Faults = {
   "lost-lead-ends-a-temporary-queue": {
     patches: [[`${SHOVELS}/runner.ts`, "leads || this.#outlastsLead(pump)", "leads"]],
     file: "e2e/shovels/faults/lost-lead.test.ts",
-    title: "a former leader forwards what it has collected",
-    failure: "the messages that both leaders hold",
+    title: "and then ends its queue",
+    failure: "the former leader's queue",
   },
   "finished-shovel-deletes-its-backlog": {
     patches: [[`${SHOVELS}/own-queues.ts`, "ifEmpty: true", "ifEmpty: false"]],

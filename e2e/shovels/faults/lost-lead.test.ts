@@ -75,6 +75,7 @@ it("a former leader forwards what it has collected from another broker's exchang
     process.kill(leader.pid, "SIGCONT");
   }
   await expect.poll(sources).toHaveLength(1);
+  expect((await http.ask("GET", `queues/%2F/${former}`)).status, "the former leader's queue").toBe(200);
   await expect
     .poll(stateOf(http, "far"), { message: "the messages that both leaders hold" })
     .toMatchObject({ state: "blocked", pending: 1 });
