@@ -58,8 +58,9 @@ function StoredUsers({ vhosts }: { readonly vhosts: readonly string[] }): JSX.El
   const permissions = useLive<readonly Permission[]>("permissions", 0);
   const hasProfile = useCapabilities().policies;
   // An open dialog keeps its choices, so none may open before they are known.
-  if (users.data === undefined || vhosts.length === 0) return <Waiting error={users.error} />;
-  const names = users.data.map(({ name }) => name);
+  const isLoading = users.data === undefined || vhosts.length === 0;
+  if (isLoading && users.error === undefined) return <Waiting error={undefined} />;
+  const names = users.data?.map(({ name }) => name) ?? [];
   const userColumns: readonly Column<User>[] = [
     { title: "Name", cell: ({ name }) => name },
     { title: "Tags", cell: ({ tags }) => tags.join(", ") },
