@@ -1,4 +1,4 @@
-/** What a request asks for. */
+/** Parses the target of a request line. A malformed target results in an error response, never in an exception. */
 import type { IncomingMessage } from "node:http";
 
 export type Target = Pick<URL, "pathname" | "search" | "searchParams">;
