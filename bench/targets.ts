@@ -27,6 +27,8 @@ export interface Target {
 /** A broker that a row may restart. It keeps its data and its port. */
 export interface Restartable extends Target {
   restart(): Promise<void>;
+  /** Starts a second gateway on the same nats-server. RabbitMQ has no such process. */
+  startPeer?(): Promise<Gateway>;
 }
 
 /** Our gateways, and the bus behind them, which rows also load directly. */
@@ -54,6 +56,7 @@ export async function startOurs(given: GatewayOptions = {}): Promise<Ours & Rest
       const args = [...(options.args ?? []), `--port=${gateway.port}`];
       running = await startGateway({ ...options, args, dataDir: gateway.dataDir });
     },
+    startPeer: () => startGateway({ ...options, env: { NATS_URL: running.natsUrl, ...options.env } }),
     gateways: 1,
     bus: busOf([gateway.natsUrl], () => familyOf(gateway.pid).slice(1)),
     gateway,

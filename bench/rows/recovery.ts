@@ -27,7 +27,7 @@ interface Shape {
   /** The number of different ids in each queue's routing keys. Without it, messages go to the default exchange. */
   readonly ids?: number;
   readonly type?: "quorum";
-  readonly twist?: "apart" | "slow" | "counted" | "binds" | "restart";
+  readonly twist?: "apart" | "slow" | "counted" | "binds" | "restart" | "peer";
 }
 
 const queuesOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `${PREFIX}-${index}`);
@@ -35,7 +35,7 @@ const queuesOf = (count: number): string[] => Array.from({ length: count }, (_, 
 /** The Service Bus queues that the gateway needs. */
 export const RECOVERY_ENTITIES: readonly { Name: string }[] = queuesOf(LINKS).map((name) => ({ Name: `bus-${name}` }));
 
-async function dial({ port }: Target): Promise<ChannelModel & AsyncDisposable> {
+async function dial({ port }: Pick<Target, "port">): Promise<ChannelModel & AsyncDisposable> {
   const connection = await connect(`amqp://127.0.0.1:${port}`, { noDelay: true });
   return Object.assign(connection, { [Symbol.asyncDispose]: () => connection.close() });
 }
@@ -56,14 +56,17 @@ async function fill(target: Target, { queues, ids, type }: Shape, count: number)
   }
 }
 
-async function consume(channel: Channel, { queues, twist }: Shape, count: number): Promise<void> {
+/** The queues take the channels in turn. */
+async function consume(channels: readonly Channel[], { queues, twist }: Shape, count: number): Promise<void> {
+  const channelOf = (index: number): Channel => channels[index % channels.length] as Channel;
   const { promise: drained, resolve } = Promise.withResolvers<void>();
   const slowMs = (SLOW_DRAIN_MS * PREFETCH * queues) / MESSAGES;
   let left = count;
-  await channel.prefetch(PREFETCH);
-  if (twist === "counted") for (const queue of queuesOf(queues)) await channel.checkQueue(queue);
+  for (const channel of channels) await channel.prefetch(PREFETCH);
+  if (twist === "counted") for (const queue of queuesOf(queues)) await channelOf(0).checkQueue(queue);
   for (const [index, queue] of queuesOf(queues).entries()) {
     if (twist === "apart" && index > 0 && index % (queues / GROUPS) === 0) await sleep(1_000);
+    const channel = channelOf(index);
     await channel.consume(queue, (message) => {
       if (message === null) return;
       const finish = (): void => {
@@ -75,7 +78,7 @@ async function consume(channel: Channel, { queues, twist }: Shape, count: number
     });
   }
   for (let round = 0; twist === "binds" && left > 0; round++) {
-    await channel.bindQueue(`${PREFIX}-${round % queues}`, "amq.direct", `key${round}`);
+    await channelOf(0).bindQueue(`${PREFIX}-${round % queues}`, "amq.direct", `key${round}`);
     await sleep(BIND_INTERVAL_MS);
   }
   await drained;
@@ -94,10 +97,13 @@ const drain =
     await fill(target, shape, count);
     await using _queues = { [Symbol.asyncDispose]: () => remove(target, shape.queues) };
     if (shape.twist === "restart") await target.restart();
-    await using connection = await dial(target);
-    const channel = await connection.createChannel();
+    await using stack = new AsyncDisposableStack();
+    const peer = shape.twist === "peer" ? await target.startPeer?.() : undefined;
+    if (peer !== undefined) stack.defer(peer.stop);
+    const entries = shape.twist === "peer" ? [target, peer ?? target] : [target];
+    const channels = await Array.fromAsync(entries, async (entry) => stack.use(await dial(entry)).createChannel());
     const start = performance.now();
-    await consume(channel, shape, count);
+    await consume(channels, shape, count);
     return (count * 1_000) / (performance.now() - start);
   };
 
@@ -145,6 +151,8 @@ export const RECOVERY: Readonly<Record<string, Drain>> = {
   "20 backlogs, with binds meanwhile": drain({ queues: 20, twist: "binds" }),
   "20 backlogs, after a restart": drain({ queues: 20, twist: "restart" }),
   "20 backlogs with ids, after a restart": drain({ queues: 20, ...WITH_IDS, twist: "restart" }),
+  "20 backlogs, on two gateways": drain({ queues: 20, twist: "peer" }),
+  "20 backlogs with ids, on two gateways": drain({ queues: 20, ...WITH_IDS, twist: "peer" }),
   "200 quorum queues": drain({ queues: 200, type: "quorum" }),
   "4 quorum queues with ids": drain({ queues: 4, ...WITH_IDS, type: "quorum" }),
   "20 backlogs through AMQP 1.0": throughAmqp10,
