@@ -12,10 +12,11 @@ interface Shape {
   readonly queues: number;
   readonly hasIds?: boolean;
   readonly gateways?: number;
+  readonly messages?: number;
 }
 
 /** Fills the queues in turn. Each message's body begins with its number in its queue. */
-async function fill({ queues, hasIds = false, gateways = 1 }: Shape) {
+async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES }: Shape) {
   const tap = await NatsTap.start((await server("")).port);
   const env = { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: undefined };
   const started = await Array.fromAsync({ length: gateways }, () => gateway(env));
@@ -30,7 +31,7 @@ async function fill({ queues, hasIds = false, gateways = 1 }: Shape) {
       `*.${index}`,
     );
   }
-  const numbers = Array.from({ length: MESSAGES / queues }, (_, number) => number);
+  const numbers = Array.from({ length: messages / queues }, (_, number) => number);
   for (const number of numbers)
     for (const index of indexes) {
       const body = Buffer.from(`${number}`.padEnd(BODY_BYTES));
@@ -40,13 +41,14 @@ async function fill({ queues, hasIds = false, gateways = 1 }: Shape) {
   await channelOf(0).waitForConfirms();
   return {
     indexes,
+    tap,
     /** Counts one queue after another on a new gateway. Resolves to the bytes read for each byte of all bodies. */
     async countAfterRestart() {
       for (const each of started) await each.stop();
       const channel = await channelOn(await gateway(env));
       tap.receivedBytes = 0;
       for (const index of indexes) expect((await channel.checkQueue(`q${index}`)).messageCount).toBe(numbers.length);
-      return tap.receivedBytes / (MESSAGES * BODY_BYTES);
+      return tap.receivedBytes / (messages * BODY_BYTES);
     },
     count: () => Promise.all(indexes.map((index) => channelOf(index).checkQueue(`q${index}`))),
     /** Consumes these queues to their ends. Resolves to the bytes that were read for each byte of their bodies. */
@@ -83,4 +85,16 @@ it("counted backlogs with an id in each key share the reads of their bodies", as
 it("backlogs with an id in each key that are counted one after another are read once", async () => {
   const { countAfterRestart } = await fill({ queues: 8, hasIds: true });
   expect(await countAfterRestart()).toBeLessThan(2);
+});
+
+it("NATS does not search the stream for each of many sparse backlogs", async () => {
+  const { indexes, tap, count, drain } = await fill({ queues: 1_000, messages: 64_000 });
+  await count();
+  let searches = 0;
+  tap.intercept = ({ subject, command }) => {
+    if (subject.includes("CONSUMER.CREATE") && /\.q\d+"/.test(command)) searches++;
+    return false;
+  };
+  await drain(indexes);
+  expect(searches).toBeLessThan(20);
 });

@@ -79,6 +79,11 @@ export class BacklogCursors {
     return this.filtered + this.#shared.size >= MAX_CURSORS;
   }
 
+  /** The number of feeds that are behind, with or without a cursor. */
+  get count(): number {
+    return this.filtered + this.#spacings.size;
+  }
+
   /** The bytes that each cursor may read ahead. */
   get shareBytes(): number {
     return SHARED_BYTES / (this.filtered + this.#shared.size);
