@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { isLongRun } from "@amqp/harness/long-run.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { expect } from "vitest";
 import { output, root, run } from "../child.mjs";
@@ -14,6 +15,8 @@ const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_config_(local_)?prefix$/i.test(name))),
   npm_config_prefer_offline: "true",
   npm_config_audit: "false",
+  // The gate has just built the same sources, so only the long run builds a copy anew.
+  ...(!isLongRun && { TURBO_CACHE_DIR: join(checkout, ".turbo/cache") }),
 };
 
 /** Copies the checkout into a new repository, which has the uncommitted changes and works for a shallow clone too. */
