@@ -13,10 +13,12 @@ interface Shape {
   readonly hasIds?: boolean;
   readonly gateways?: number;
   readonly messages?: number;
+  /** The small messages of a further queue that follow each round of the others. */
+  readonly ballast?: number;
 }
 
 /** Fills the queues in turn. Each message's body begins with its number in its queue. */
-async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES }: Shape) {
+async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES, ballast = 0 }: Shape) {
   const tap = await NatsTap.start((await server("")).port);
   const env = { NATS_URL: tap.url, AMQP_PROFILE: "rabbitmq", AMQP_SERVICEBUS_CONFIG: undefined };
   const started = await Array.fromAsync({ length: gateways }, () => gateway(env));
@@ -32,12 +34,15 @@ async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES 
     );
   }
   const numbers = Array.from({ length: messages / queues }, (_, number) => number);
-  for (const number of numbers)
+  await channelOf(0).assertQueue("ballast");
+  for (const number of numbers) {
     for (const index of indexes) {
       const body = Buffer.from(`${number}`.padEnd(BODY_BYTES));
       if (hasIds) channelOf(0).publish("amq.topic", `${number}.${index}`, body);
       else channelOf(0).sendToQueue(`q${index}`, body);
     }
+    for (let count = 0; count < ballast; count++) channelOf(0).sendToQueue("ballast", Buffer.alloc(16));
+  }
   await channelOf(0).waitForConfirms();
   return {
     indexes,
@@ -97,4 +102,9 @@ it("NATS does not search the stream for each of many sparse backlogs", async () 
   };
   await drain(indexes);
   expect(searches).toBeLessThan(20);
+});
+
+it("several sparse backlogs are read without the backlog between their messages", async () => {
+  const { indexes, drain } = await fill({ queues: 8, messages: 1_200, ballast: 1_000 });
+  expect(await drain(indexes)).toBeLessThan(2);
 });
