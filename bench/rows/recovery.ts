@@ -27,6 +27,8 @@ interface Shape {
   /** The number of different ids in each queue's routing keys. Without it, messages go to the default exchange. */
   readonly ids?: number;
   readonly type?: "quorum";
+  /** Only so many of the queues are consumed, so that their messages lie far apart. */
+  readonly consumed?: number;
   readonly twist?: "apart" | "slow" | "counted" | "binds" | "restart" | "peer";
 }
 
@@ -57,7 +59,8 @@ async function fill(target: Target, { queues, ids, type }: Shape, count: number)
 }
 
 /** The queues take the channels in turn. */
-async function consume(channels: readonly Channel[], { queues, twist }: Shape, count: number): Promise<void> {
+async function consume(channels: readonly Channel[], shape: Shape, count: number): Promise<void> {
+  const { twist, consumed: queues = shape.queues } = shape;
   const channelOf = (index: number): Channel => channels[index % channels.length] as Channel;
   const { promise: drained, resolve } = Promise.withResolvers<void>();
   const slowMs = (SLOW_DRAIN_MS * PREFETCH * queues) / MESSAGES;
@@ -102,9 +105,10 @@ const drain =
     if (peer !== undefined) stack.defer(peer.stop);
     const entries = shape.twist === "peer" ? [target, peer ?? target] : [target];
     const channels = await Array.fromAsync(entries, async (entry) => stack.use(await dial(entry)).createChannel());
+    const taken = shape.consumed === undefined ? count : shape.consumed * Math.floor(count / shape.queues);
     const start = performance.now();
-    await consume(channels, shape, count);
-    return (count * 1_000) / (performance.now() - start);
+    await consume(channels, shape, taken);
+    return (taken * 1_000) / (performance.now() - start);
   };
 
 const throughAmqp10: Drain = async (target, size) => {
@@ -139,6 +143,7 @@ export const RECOVERY: Readonly<Record<string, Drain>> = {
   "4 backlogs": drain({ queues: 4 }),
   "20 backlogs": drain({ queues: 20 }),
   "2,000 backlogs": drain({ queues: 2_000 }),
+  "8 of 1,000 backlogs": drain({ queues: 1_000, consumed: 8 }),
   "20 backlogs with ids": drain({ queues: 20, ...WITH_IDS }),
   "200 backlogs with ids": drain({ queues: 200, ...WITH_IDS }),
   "2,000 backlogs with ids": drain({ queues: 2_000, ...WITH_IDS }),
