@@ -15,13 +15,11 @@ import { startGateway } from "../harness/gateways/gateway.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
-import { PATIENCE } from "../harness/patience.ts";
 import { connectionString } from "../harness/servicebus/entity-file.ts";
 
 // The default exceeds the flow control window of a snapshot, 8 MiB.
 const MIB = Number(process.env.BACKUP_TEST_MIB ?? 12);
 const BODY_BYTES = 16 * 1024;
-const TIMEOUT_MS = 4 * PATIENCE + MIB * 1_000;
 const SETTINGS = { AMQP_SERVICEBUS: "1", AMQP_VHOSTS: "shop" };
 const folder = temporaryFolder("backup");
 const archive = join(folder, "archive");
@@ -80,7 +78,7 @@ beforeAll(async () => {
   expect(await run("backup", liveArchive, "--data-dir", dataDir)).toMatchObject(DONE);
   await gateway.stop();
   expect(await run("backup", archive, "--data-dir", dataDir)).toMatchObject(DONE);
-}, TIMEOUT_MS);
+});
 afterAll(releaseAll);
 
 async function expectAllMessages(gateway: BootedGateway): Promise<void> {
@@ -99,7 +97,7 @@ async function expectAllMessages(gateway: BootedGateway): Promise<void> {
     received.push(digest(message.content));
     channel.ack(message);
   });
-  await expect.poll(() => received.length, { timeout: TIMEOUT_MS }).toBeGreaterThan(expected.length);
+  await expect.poll(() => received.length).toBeGreaterThan(expected.length);
   expect(received.toSorted()).toEqual([...expected, digest(last)].sort());
   await channel.close();
   await connection.close();
@@ -118,7 +116,7 @@ async function expectAllMessages(gateway: BootedGateway): Promise<void> {
   await client.close();
 }
 
-it("moves every message from the embedded server to three servers", { timeout: TIMEOUT_MS }, async () => {
+it("moves every message from the embedded server to three servers", async () => {
   const cluster = await NatsCluster.start({ conf: "max_payload: 8MB" });
   onTestFinished(() => cluster.stop());
   expect(await run("restore", archive, "--nats-url", cluster.urls, "--stream-replicas", "3")).toMatchObject(DONE);
@@ -139,7 +137,7 @@ it("moves every message from the embedded server to three servers", { timeout: T
   await single.stop();
 });
 
-it("restores the backup of a running gateway", { timeout: TIMEOUT_MS }, async () => {
+it("restores the backup of a running gateway", async () => {
   const dataDir = join(folder, "live-data");
   expect(await run("restore", liveArchive, "--data-dir", dataDir)).toMatchObject(DONE);
   const gateway = await bootGateway({ dataDir, env: SETTINGS });
@@ -241,7 +239,7 @@ it.each<[string, (path: string) => void]>([
   expect(existsSync(dataDir)).toBe(false);
 });
 
-it("a restore waits for a server that is offline for a moment", { timeout: TIMEOUT_MS }, async () => {
+it("a restore waits for a server that is offline for a moment", async () => {
   const cluster = await NatsCluster.start({ conf: "max_payload: 8MB" });
   onTestFinished(() => cluster.stop());
   await cluster.healthy();

@@ -6,7 +6,7 @@ import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { opsPort, scrape } from "../harness/gateways/ops.ts";
 import { type NatsCluster, SYSTEM_ACCOUNT } from "../harness/nats/cluster.ts";
 import { ownTime } from "../harness/own-time.ts";
-import { PATIENCE, until } from "../harness/patience.ts";
+import { until } from "../harness/patience.ts";
 import { entityFile } from "../harness/servicebus/entity-file.ts";
 import { startCluster } from "../harness/sites/cluster.ts";
 import { Pulse } from "../harness/sites/pulse.ts";
@@ -78,67 +78,63 @@ const CASES = [
   },
 ] as const;
 
-it.for(CASES)(
-  "serves all protocols during a broken link: $name",
-  { timeout: 3 * PATIENCE },
-  async ({ places, cut, profile, leader }) => {
-    const cluster = await startCluster({ partitionable: true, conf: SYSTEM_ACCOUNT });
-    const entities = entityFile([0, 1].map((n) => ({ Name: `servicebus-${n}`, Properties: { LockDuration: "PT5S" } })));
-    const gateways: Gateway[] = [];
-    for (const first of places)
-      gateways.push(
-        await startOn(cluster, first, {
-          AMQP_PROFILE: profile,
-          AMQP_SERVICEBUS_CONFIG: entities,
-          AMQP_SERVICEBUS_ADMIN_PORT: "none",
-        }),
-      );
-    const work = await shareQueue(gateways);
-    const pulses = await Promise.all(
-      gateways.flatMap(({ port }, n) => PROTOCOLS.map((protocol) => Pulse.start(protocol, port, `${protocol}-${n}`))),
+it.for(CASES)("serves all protocols during a broken link: $name", async ({ places, cut, profile, leader }) => {
+  const cluster = await startCluster({ partitionable: true, conf: SYSTEM_ACCOUNT });
+  const entities = entityFile([0, 1].map((n) => ({ Name: `servicebus-${n}`, Properties: { LockDuration: "PT5S" } })));
+  const gateways: Gateway[] = [];
+  for (const first of places)
+    gateways.push(
+      await startOn(cluster, first, {
+        AMQP_PROFILE: profile,
+        AMQP_SERVICEBUS_CONFIG: entities,
+        AMQP_SERVICEBUS_ADMIN_PORT: "none",
+      }),
     );
-    const expectNone = (fails: (pulse: Pulse) => boolean) =>
-      expect.poll(() => pulses.filter(fails).map(({ queue }) => queue)).toEqual([]);
-    const untilServed = (time: number) => expectNone((pulse) => !Number.isFinite(pulse.servedAfter(time)));
-    try {
-      for (const stream of ["AMQP", "KV_amqp", "AMQP_SB"]) await cluster.moveLeader(leader, stream);
-      await cluster.moveMetaLeader("n1");
-      const consumers = ["shared", ...pulses.map(({ queue }) => queue)]
-        .map((queue) => [queue.startsWith("servicebus") ? "AMQP_SB" : "AMQP", queue] as const)
-        .filter(([stream]) => profile === "hip" || stream === "AMQP_SB");
-      await Promise.all(consumers.map((consumer, n) => cluster.moveLeader(n % 2 === 0 ? "n3" : "n1", ...consumer)));
-      await cluster.observeFrom(cluster.server("n2"));
-      await untilServed(performance.now());
+  const work = await shareQueue(gateways);
+  const pulses = await Promise.all(
+    gateways.flatMap(({ port }, n) => PROTOCOLS.map((protocol) => Pulse.start(protocol, port, `${protocol}-${n}`))),
+  );
+  const expectNone = (fails: (pulse: Pulse) => boolean) =>
+    expect.poll(() => pulses.filter(fails).map(({ queue }) => queue)).toEqual([]);
+  const untilServed = (time: number) => expectNone((pulse) => !Number.isFinite(pulse.servedAfter(time)));
+  try {
+    for (const stream of ["AMQP", "KV_amqp", "AMQP_SB"]) await cluster.moveLeader(leader, stream);
+    await cluster.moveMetaLeader("n1");
+    const consumers = ["shared", ...pulses.map(({ queue }) => queue)]
+      .map((queue) => [queue.startsWith("servicebus") ? "AMQP_SB" : "AMQP", queue] as const)
+      .filter(([stream]) => profile === "hip" || stream === "AMQP_SB");
+    await Promise.all(consumers.map((consumer, n) => cluster.moveLeader(n % 2 === 0 ? "n3" : "n1", ...consumer)));
+    await cluster.observeFrom(cluster.server("n2"));
+    await untilServed(performance.now());
 
-      const ends = [cluster.server("n1"), cluster.server("n3")] as const;
-      const [cutAt, realCutAt] = [ownTime(), performance.now()];
-      cluster.cutLink(...ends, cut);
-      const working = work();
-      working.catch(() => undefined);
-      const atEnds = async () =>
-        (await Promise.all(ends.map((end) => end.clients()))).flat().filter((name) => name.startsWith("amqp-gateway"));
-      await expect.poll(atEnds, { interval: 500 }).toEqual([]);
-      // Elections, and so pauses, recur until the third server leads.
-      const groups = () => Promise.all([cluster.stream("AMQP"), ...consumers.map((each) => cluster.consumer(...each))]);
-      await expect
-        .poll(async () => (await groups()).filter((group) => group.leader !== "n2"), { interval: 500 })
-        .toEqual([]);
-      await untilServed(performance.now());
-      expect(Math.max(...(await working)) - cutAt).toBeLessThan(MAX_PAUSE_MS);
-      const ownShare = (ownTime() - cutAt) / (performance.now() - realCutAt);
-      for (const pulse of pulses)
-        expect(Math.max(...pulse.longestPauses(realCutAt)) * ownShare, pulse.queue).toBeLessThan(MAX_PAUSE_MS);
+    const ends = [cluster.server("n1"), cluster.server("n3")] as const;
+    const [cutAt, realCutAt] = [ownTime(), performance.now()];
+    cluster.cutLink(...ends, cut);
+    const working = work();
+    working.catch(() => undefined);
+    const atEnds = async () =>
+      (await Promise.all(ends.map((end) => end.clients()))).flat().filter((name) => name.startsWith("amqp-gateway"));
+    await expect.poll(atEnds, { interval: 500 }).toEqual([]);
+    // Elections, and so pauses, recur until the third server leads.
+    const groups = () => Promise.all([cluster.stream("AMQP"), ...consumers.map((each) => cluster.consumer(...each))]);
+    await expect
+      .poll(async () => (await groups()).filter((group) => group.leader !== "n2"), { interval: 500 })
+      .toEqual([]);
+    await untilServed(performance.now());
+    expect(Math.max(...(await working)) - cutAt).toBeLessThan(MAX_PAUSE_MS);
+    const ownShare = (ownTime() - cutAt) / (performance.now() - realCutAt);
+    for (const pulse of pulses)
+      expect(Math.max(...pulse.longestPauses(realCutAt)) * ownShare, pulse.queue).toBeLessThan(MAX_PAUSE_MS);
 
-      for (const pulse of pulses) pulse.stopSending();
-      await expectNone(({ missing }) => missing > 0);
-      expect(pulses.flatMap(({ disconnects }) => disconnects)).toEqual([]);
-    } finally {
-      await Promise.allSettled(pulses.map((pulse) => pulse.close()));
-    }
-  },
-);
+    for (const pulse of pulses) pulse.stopSending();
+    await expectNone(({ missing }) => missing > 0);
+    expect(pulses.flatMap(({ disconnects }) => disconnects)).toEqual([]);
+  } finally {
+    await Promise.allSettled(pulses.map((pulse) => pulse.close()));
+  }
+});
 
-it("reports a broken link while its only address leads to one end", { timeout: 3 * PATIENCE }, async () => {
+it("reports a broken link while its only address leads to one end", async () => {
   const cluster = await startCluster({ partitionable: true });
   let better: string | undefined;
   const gateways = [

@@ -18,7 +18,7 @@ beforeAll(async () => {
   const gateway = await bootGateway({ env: { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3" } });
   connection = await amqplib.connect(gateway.url);
   channel = await connection.createConfirmChannel();
-}, 60_000);
+});
 afterAll(async () => {
   await connection.close();
   await releaseAll();
@@ -48,4 +48,4 @@ it("is the same on each after full queues were deleted beside one that stays, an
   expect(await channel.get("stays", { noAck: true })).toBeTruthy();
   await cluster.until("nothing is kept", async () => (await copies()).every((copy) => copy.includes('"messages":0')));
   expect(new Set(await copies()).size).toBe(1);
-}, 180_000);
+});

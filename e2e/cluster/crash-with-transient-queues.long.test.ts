@@ -36,7 +36,7 @@ beforeAll(async () => {
   connection = await amqplib.connect(gateway.url);
   channel = await connection.createConfirmChannel();
   await channel.assertExchange(EXCHANGE, "topic");
-}, 60_000);
+});
 afterAll(async () => {
   await connection.close();
   await releaseAll();
@@ -143,4 +143,4 @@ it("are declared while JetStream would still give them to a server that was kill
   for (const name of names) expect(await keeper(name)).not.toBe(victim.name);
   await victim.start();
   await cluster.whole([STREAM, BUCKET]);
-}, 120_000);
+});

@@ -6,13 +6,12 @@ import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { bootGateway } from "../harness/gateways/booted.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { PATIENCE } from "../harness/patience.ts";
 
 const QUEUES = Array.from({ length: 20 }, (_, index) => `q${index}`);
 
 afterAll(releaseAll);
 
-it("conversion, a rolling restart, and a restart of everything repeat nothing", { timeout: 5 * PATIENCE }, async () => {
+it("conversion, a rolling restart, and a restart of everything repeat nothing", async () => {
   const cluster = await NatsCluster.start({});
   const open = async (more = {}) => {
     const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_PROFILE: "rabbitmq", ...more };

@@ -19,55 +19,51 @@ const LEASE_MS = 4_000;
 
 afterEach(releaseAll);
 
-it.for(PARTITIONS)(
-  "serves during a partition: %s",
-  { timeout: 3 * PATIENCE, repeats: Math.max(0, ROUNDS - 1) },
-  async (partition) => {
-    const cluster = await NatsCluster.start({ partitionable: true });
-    onTestFinished(() => cluster.stop());
-    // A Service Bus message that was on its way through the lost server returns when its lock ends.
-    const entities = entityFile([0, 1].map((n) => ({ Name: `servicebus-${n}`, Properties: { LockDuration: "PT5S" } })));
-    const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_SERVICEBUS_CONFIG: entities };
-    const gateways = [await startGateway({ env }), await startGateway({ env })];
-    const pulses = await Promise.all(
-      gateways.flatMap(({ port }, n) => PROTOCOLS.map((protocol) => Pulse.start(protocol, port, `${protocol}-${n}`))),
-    );
-    const untilServed = (time: number) =>
-      expect
-        .poll(() => pulses.filter((pulse) => !Number.isFinite(pulse.servedAfter(time))).map(({ queue }) => queue))
-        .toEqual([]);
+it.for(PARTITIONS)("serves during a partition: %s", { repeats: Math.max(0, ROUNDS - 1) }, async (partition) => {
+  const cluster = await NatsCluster.start({ partitionable: true });
+  onTestFinished(() => cluster.stop());
+  // A Service Bus message that was on its way through the lost server returns when its lock ends.
+  const entities = entityFile([0, 1].map((n) => ({ Name: `servicebus-${n}`, Properties: { LockDuration: "PT5S" } })));
+  const env = { NATS_URL: cluster.urls, AMQP_STREAM_REPLICAS: "3", AMQP_SERVICEBUS_CONFIG: entities };
+  const gateways = [await startGateway({ env }), await startGateway({ env })];
+  const pulses = await Promise.all(
+    gateways.flatMap(({ port }, n) => PROTOCOLS.map((protocol) => Pulse.start(protocol, port, `${protocol}-${n}`))),
+  );
+  const untilServed = (time: number) =>
+    expect
+      .poll(() => pulses.filter((pulse) => !Number.isFinite(pulse.servedAfter(time))).map(({ queue }) => queue))
+      .toEqual([]);
 
-    try {
-      await untilServed(0);
-      // The worst case: the server with the most connections, which also leads every stream.
-      const clients = await Promise.all(cluster.servers.map(async (server) => (await server.clients()).length));
-      const victim = cluster.server(`n${clients.indexOf(Math.max(...clients)) + 1}`);
-      for (const stream of ["AMQP", "KV_amqp", "AMQP_SB"]) await cluster.moveLeader(victim.name, stream);
-      await untilServed(performance.now());
+  try {
+    await untilServed(0);
+    // The worst case: the server with the most connections, which also leads every stream.
+    const clients = await Promise.all(cluster.servers.map(async (server) => (await server.clients()).length));
+    const victim = cluster.server(`n${clients.indexOf(Math.max(...clients)) + 1}`);
+    for (const stream of ["AMQP", "KV_amqp", "AMQP_SB"]) await cluster.moveLeader(victim.name, stream);
+    await untilServed(performance.now());
 
-      const cutAt = performance.now();
-      cluster.isolate(victim, partition);
-      await untilServed(cutAt + LEASE_MS);
-      if (ROUNDS > 0) {
-        const seconds = (pulse: Pulse) => pulse.longestPauses(cutAt).map((ms) => (ms / 1_000).toFixed(1));
-        const pauses = pulses.map((pulse) => `${pulse.queue} ${seconds(pulse).join("/")}`);
-        process.stdout.write(`${partition}, seconds without confirm/delivery: ${pauses.join(", ")}\n`);
-      }
-      await Promise.all(
-        gateways.flatMap(({ port }, n) =>
-          PROTOCOLS.map((protocol) => runScenario({ port, prefix: `cut-${n}`, protocols: [protocol] })),
-        ),
-      );
-      for (const pulse of pulses) pulse.stopSending();
-      await expect.poll(() => pulses.filter(({ missing }) => missing > 0).map(({ queue }) => queue)).toEqual([]);
-      expect(pulses.flatMap(({ disconnects }) => disconnects)).toEqual([]);
-    } finally {
-      await Promise.allSettled(pulses.map((pulse) => pulse.close()));
+    const cutAt = performance.now();
+    cluster.isolate(victim, partition);
+    await untilServed(cutAt + LEASE_MS);
+    if (ROUNDS > 0) {
+      const seconds = (pulse: Pulse) => pulse.longestPauses(cutAt).map((ms) => (ms / 1_000).toFixed(1));
+      const pauses = pulses.map((pulse) => `${pulse.queue} ${seconds(pulse).join("/")}`);
+      process.stdout.write(`${partition}, seconds without confirm/delivery: ${pauses.join(", ")}\n`);
     }
-  },
-);
+    await Promise.all(
+      gateways.flatMap(({ port }, n) =>
+        PROTOCOLS.map((protocol) => runScenario({ port, prefix: `cut-${n}`, protocols: [protocol] })),
+      ),
+    );
+    for (const pulse of pulses) pulse.stopSending();
+    await expect.poll(() => pulses.filter(({ missing }) => missing > 0).map(({ queue }) => queue)).toEqual([]);
+    expect(pulses.flatMap(({ disconnects }) => disconnects)).toEqual([]);
+  } finally {
+    await Promise.allSettled(pulses.map((pulse) => pulse.close()));
+  }
+});
 
-it("starts, and accepts new NATS logins, during a partition", { timeout: 3 * PATIENCE }, async () => {
+it("starts, and accepts new NATS logins, during a partition", async () => {
   const logins = ["a", "b", "c", "d", "e", "f"].map((user) => ({ user, password: "p" }));
   const own = { user: "gateway", password: "g" };
   const cluster = await NatsCluster.start({

@@ -45,7 +45,7 @@ it("a gateway leaves a server that has gone silent, and its clients stay connect
     () => new Promise<boolean>((resolve) => channel.sendToQueue("q", BODY, {}, (error: unknown) => resolve(!error))),
   );
   await connection.close();
-}, 180_000);
+});
 
 it("clients log in with NATS accounts meanwhile", async () => {
   const users = USERS.map((user) => `{ user: ${user}, password: p }`).join();
@@ -68,4 +68,4 @@ it("clients log in with NATS accounts meanwhile", async () => {
   // Each opens two connections to NATS, and some of them try the silent server first.
   const opened = await Promise.allSettled(others.map(logIn));
   expect(opened.filter(({ status }) => status === "rejected")).toEqual([]);
-}, 180_000);
+});

@@ -30,7 +30,7 @@ it("waits for the servers' majority, and has what was there before", async () =>
   const [one, two] = cluster.servers;
   if (one === undefined || two === undefined) throw new Error("three servers run");
   await Promise.all([one.kill(), two.kill()]);
-  const booting = startGateway({ env: env(), timeout: 60_000 });
+  const booting = startGateway({ env: env() });
   await sleep(8_000);
   await Promise.all([one.start(), two.start()]);
   const after = await booting;
@@ -90,7 +90,7 @@ it.each([
   else await setReplicas(stream, 1);
   const missing = await without(stream);
   const asked = askedTwice(verb);
-  const booting = startGateway({ env: env(), timeout: 60_000 });
+  const booting = startGateway({ env: env() });
   await Promise.race([asked, booting]);
   await missing.start();
   const gateway = await booting;

@@ -20,7 +20,7 @@ afterAll(async () => {
   await cluster.stop();
 });
 
-const start = (url: string) => startGateway({ env: { NATS_URL: url, AMQP_STREAM_REPLICAS: "3" }, timeout: 60_000 });
+const start = (url: string) => startGateway({ env: { NATS_URL: url, AMQP_STREAM_REPLICAS: "3" } });
 
 it("flags a redelivery although a server that has not loaded the consumer answers first", async () => {
   const gateway = await start(tap.url);

@@ -14,7 +14,7 @@ import { folderWith, missingRecipeLibraries, RECIPES } from "../clients/recipes/
 import { buildImage, buildRabbitMqTag, IMAGE } from "../harness/containers/image.ts";
 import { type Container, type ContainerOptions, Podman, whyNoPodman } from "../harness/containers/podman.ts";
 import { endTest, temporaryFolder } from "../harness/owned.ts";
-import { PATIENCE, until } from "../harness/patience.ts";
+import { until } from "../harness/patience.ts";
 import { connect, connectionString, entityFile, receiveOne } from "../harness/servicebus/namespace.ts";
 import * as probe from "../security/door-probes.ts";
 import { compose } from "./tools.ts";
@@ -45,7 +45,7 @@ describe.skipIf(whyNoPodman())("the image", () => {
   beforeAll(async () => {
     podman = await Podman.start();
     await buildImage(podman);
-  }, 10 * PATIENCE);
+  });
   afterEach(async () => {
     await endTest();
     await podman.removeAll();
@@ -110,36 +110,32 @@ describe.skipIf(whyNoPodman())("the image", () => {
       await podman.command(["podman", "healthcheck", "run", await podman.command(["podman", "ps", "--quiet"])]);
     });
 
-    it(
-      "has a tag that needs no variable, takes over root's folder, and runs under docker-entrypoint.sh",
-      async () => {
-        await expect((await run({})).logged(RABBITMQ_READY)).rejects.toThrow("use the image's tag rabbitmq");
-        const [tag, folder] = [await buildRabbitMqTag(podman), temporaryFolder("volume")];
-        writeFileSync(join(folder, ".erlang.cookie"), "");
-        const script =
-          "chown rabbitmq:rabbitmq /etc/rabbitmq && exec /usr/local/bin/docker-entrypoint.sh rabbitmq-server";
-        for (const [stored, command] of [[], ["sh", "-c", script]].entries()) {
-          const volumes = [`${folder}:${RABBITMQ_VOLUME}`];
-          const container = await podman.run(tag, { command, volumes, ports: [5672, 15672] });
-          await container.logged(RABBITMQ_READY);
-          const port = await container.reach(5672);
-          expect(await probe.amqp091(at(port), { user: "guest", password: "wrong" })).toBe(false);
-          const connection = await connectAmqp(`amqp://guest:guest@127.0.0.1:${port}`);
-          const channel = await connection.createConfirmChannel();
-          expect(await channel.assertQueue("orders.created")).toMatchObject({ messageCount: stored });
-          channel.sendToQueue("orders.created", Buffer.from("kept"), { persistent: true });
-          await channel.waitForConfirms();
-          await connection.close();
-          expect((await probe.http(at(await container.reach(15672)), "GET /")).status).toBe(200);
-          expect(await container.exec("sh", "-c", "grep Uid /proc/1/status && rabbitmqctl -s list_users")).toMatch(
-            /^Uid:(\t1000){4}\nguest/,
-          );
-          expect(await container.remove()).toBe(0);
-        }
-        expect(statSync(join(folder, ".erlang.cookie")).uid).toBe(0);
-      },
-      3 * PATIENCE,
-    );
+    it("has a tag that needs no variable, takes over root's folder, and runs under docker-entrypoint.sh", async () => {
+      await expect((await run({})).logged(RABBITMQ_READY)).rejects.toThrow("use the image's tag rabbitmq");
+      const [tag, folder] = [await buildRabbitMqTag(podman), temporaryFolder("volume")];
+      writeFileSync(join(folder, ".erlang.cookie"), "");
+      const script =
+        "chown rabbitmq:rabbitmq /etc/rabbitmq && exec /usr/local/bin/docker-entrypoint.sh rabbitmq-server";
+      for (const [stored, command] of [[], ["sh", "-c", script]].entries()) {
+        const volumes = [`${folder}:${RABBITMQ_VOLUME}`];
+        const container = await podman.run(tag, { command, volumes, ports: [5672, 15672] });
+        await container.logged(RABBITMQ_READY);
+        const port = await container.reach(5672);
+        expect(await probe.amqp091(at(port), { user: "guest", password: "wrong" })).toBe(false);
+        const connection = await connectAmqp(`amqp://guest:guest@127.0.0.1:${port}`);
+        const channel = await connection.createConfirmChannel();
+        expect(await channel.assertQueue("orders.created")).toMatchObject({ messageCount: stored });
+        channel.sendToQueue("orders.created", Buffer.from("kept"), { persistent: true });
+        await channel.waitForConfirms();
+        await connection.close();
+        expect((await probe.http(at(await container.reach(15672)), "GET /")).status).toBe(200);
+        expect(await container.exec("sh", "-c", "grep Uid /proc/1/status && rabbitmqctl -s list_users")).toMatch(
+          /^Uid:(\t1000){4}\nguest/,
+        );
+        expect(await container.remove()).toBe(0);
+      }
+      expect(statSync(join(folder, ".erlang.cookie")).uid).toBe(0);
+    });
 
     it("chooses the volume that will keep the data, or says why there is none", async () => {
       const folder = (mode: number, ...content: string[]): string => {

@@ -164,7 +164,7 @@ function controlled(): Record<"PATH" | "AMQP_CONTROL_SOCKET", string> {
   };
 }
 
-it.skipIf(missingRabbitMq() !== undefined)("RabbitMQ gives the recorded answers", { timeout: 1_200_000 }, async () => {
+it.skipIf(missingRabbitMq() !== undefined)("RabbitMQ gives the recorded answers", async () => {
   const [management, metrics = 0] = await freePorts(2);
   const conf = `prometheus.tcp.ip = 127.0.0.1\nprometheus.tcp.port = ${metrics}`;
   const { url, env } = await startRabbitMqWith(conf, management, ["rabbitmq_prometheus", "rabbitmq_shovel"]);

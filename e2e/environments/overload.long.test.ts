@@ -5,7 +5,7 @@ import { afterEach, expect, it } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
 import { endProcess, own, releaseAll } from "../harness/owned.ts";
-import { PATIENCE, until } from "../harness/patience.ts";
+import { until } from "../harness/patience.ts";
 import { entityFile } from "../harness/servicebus/entity-file.ts";
 import { Pulse } from "../harness/sites/pulse.ts";
 import { PROTOCOLS } from "../harness/sites/scenario.ts";
@@ -39,10 +39,7 @@ function throttle(pid: number) {
   };
 }
 
-it("serves 2,000 reconnecting clients with a tenth of a core, and disconnects no bystander", {
-  // It takes about six minutes alone, and longer while other tests compete for the cores.
-  timeout: 10 * PATIENCE,
-}, async () => {
+it("serves 2,000 reconnecting clients with a tenth of a core, and disconnects no bystander", async () => {
   const entities = entityFile([{ Name: "servicebus" }]);
   const gateway = await startGateway({ env: { LOG_LEVEL: "info", AMQP_SERVICEBUS_CONFIG: entities } });
   const bystanders = await Promise.all(PROTOCOLS.map((protocol) => Pulse.start(protocol, gateway.port, protocol)));

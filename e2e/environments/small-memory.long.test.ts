@@ -18,7 +18,7 @@ const REPOSITORY = fileURLToPath(new URL("../../", import.meta.url));
 
 afterAll(releaseAll);
 
-it("a container of 1 GiB drains 100 queues of 9 MB each at once", { timeout: 600_000 }, async ({ skip }) => {
+it("a container of 1 GiB drains 100 queues of 9 MB each at once", async ({ skip }) => {
   const why = whyNoPodman();
   skip(why !== undefined, why);
   const podman = await Podman.start();

@@ -3,7 +3,7 @@ import { afterEach, expect, it } from "vitest";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { signal, startProbed } from "../harness/gateways/probed.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { PATIENCE, until } from "../harness/patience.ts";
+import { until } from "../harness/patience.ts";
 import { connectTo, openReceiver } from "../harness/rhea/links.ts";
 
 const GUEST = { user: "guest", password: "guest" };
@@ -48,7 +48,7 @@ it.for([
   expect(pause?.pausedMs).toBeGreaterThanOrEqual(5_000);
 });
 
-it("RPC clients that come and go leave nothing on the heap", { timeout: 3 * PATIENCE }, async () => {
+it("RPC clients that come and go leave nothing on the heap", async () => {
   const gateway = await startProbed(QUIET);
   const server = await channelOf(await login(gateway.port, GUEST));
   await server.assertQueue("rpc");

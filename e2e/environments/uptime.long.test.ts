@@ -72,7 +72,7 @@ async function furnish(gateway: Gateway): Promise<void> {
 
 afterAll(releaseAll);
 
-it("heap, listeners and descriptors stay level while the periodic tasks run", { timeout: 400_000 }, async () => {
+it("heap, listeners and descriptors stay level while the periodic tasks run", async () => {
   const gateway = await startGateway({
     // From the sources, because the build merges their files.
     program: [

@@ -338,12 +338,12 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
       (await api.get("queues/%2F")).flatMap(({ name }: { name: string }) => (name.startsWith("brief") ? name : []));
     await expect.poll(() => depthOf("brief.kept")).toBe(1);
     await expect
-      .poll(async () => [await namesIn(rabbit), await namesIn(http)], { timeout: 120_000, interval: 1_000 })
+      .poll(async () => [await namesIn(rabbit), await namesIn(http)], { interval: 1_000 })
       .toEqual([["brief.kept"], ["brief.kept"]]);
     expect(await depthOf("brief.kept")).toBe(1);
     command.kill("SIGINT");
     await command.end;
-  }, 180_000);
+  });
 
   it("waits for room in a queue that would drop its oldest messages", async () => {
     await fill("ring", 8, undefined, { "x-max-length": 10 });
@@ -471,7 +471,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("a running RabbitMQ", () => {
     const channel = await onRabbit(GUEST);
     for (const name of Object.keys(shovels))
       await expect.poll(() => channel.checkQueue(name)).toMatchObject({ messageCount: 1 });
-  }, 300_000);
+  });
 
   it.for([
     ["a-stream", { "x-queue-type": "stream" }, { "src-consumer-args": { "x-stream-offset": "first" } }],

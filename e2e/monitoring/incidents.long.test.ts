@@ -117,7 +117,7 @@ it.skipIf(withoutTools)(
     // From the trouble to the queue, and on to the connection.
     await page.setViewportSize({ width: 390, height: 844 });
     // The charts follow the new width in a later frame.
-    await expect.poll(() => page.evaluate("document.documentElement.scrollWidth"), { timeout: 20_000 }).toBe(390);
+    await expect.poll(() => page.evaluate("document.documentElement.scrollWidth")).toBe(390);
     await screenshot(page, "incidents-phone");
     await page
       .getByRole("article")

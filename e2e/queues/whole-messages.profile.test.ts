@@ -146,7 +146,7 @@ async function observe(from: string, to: string, type: string, history: keyof ty
   return text.replaceAll(exchange, "X").replaceAll(first, "FIRST").replaceAll(dead, "DEAD").replaceAll('"', "");
 }
 
-it("a consumer gets the message that RabbitMQ gives it", { timeout: 300_000 }, async () => {
+it("a consumer gets the message that RabbitMQ gives it", async () => {
   const rows: string[] = [];
   for (const history of Object.keys(HISTORIES) as (keyof typeof HISTORIES)[])
     for (const type of ["classic", "quorum", "stream"]) {

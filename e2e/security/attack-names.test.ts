@@ -20,7 +20,6 @@ import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { isLongRun, SEED } from "../harness/long-run.ts";
 import { type NatsServer, startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
-import { PATIENCE } from "../harness/patience.ts";
 import { AmqpSocket, methodOf } from "../harness/socket.ts";
 
 /** Each round has 16 attacks. */
@@ -241,47 +240,43 @@ describe("another tenant's queue", () => {
     expect(seen.some((subject) => subject.startsWith("amqp.@acme."))).toBe(true);
   });
 
-  it(
-    "is out of reach by random words",
-    async () => {
-      const piece = fc.constantFrom(
-        ...CRAFTED,
-        "other",
-        "acme",
-        "@",
-        ".",
-        "*",
-        ">",
-        "\r\n",
-        "\0",
-        "secret",
-        "vault",
-        "$",
-      );
-      const word = fc
-        .array(fc.oneof(piece, fc.string({ unit: "binary", maxLength: 8 })), { minLength: 1, maxLength: 5 })
-        .map((pieces) => {
-          let text = pieces.join("");
-          while (Buffer.byteLength(text) > 255) text = text.slice(0, -1);
-          return text;
-        });
-      await withstands(async () => {
-        for (let round = 0; round < ROUNDS; round++) {
-          const words = await fc.sample(word, { seed: SEED * ROUNDS + round, numRuns: 8 });
-          await Promise.all(
-            words.flatMap((text, index) => [
-              attack((socket) => {
-                for (const frame of [FIELDS[(round * 8 + index) % FIELDS.length]?.(text) ?? []].flat())
-                  socket.write(frame);
-              }),
-              attack((socket) => PUBLISHES[(round + index) % PUBLISHES.length]?.(socket, text)),
-            ]),
-          );
-        }
+  it("is out of reach by random words", async () => {
+    const piece = fc.constantFrom(
+      ...CRAFTED,
+      "other",
+      "acme",
+      "@",
+      ".",
+      "*",
+      ">",
+      "\r\n",
+      "\0",
+      "secret",
+      "vault",
+      "$",
+    );
+    const word = fc
+      .array(fc.oneof(piece, fc.string({ unit: "binary", maxLength: 8 })), { minLength: 1, maxLength: 5 })
+      .map((pieces) => {
+        let text = pieces.join("");
+        while (Buffer.byteLength(text) > 255) text = text.slice(0, -1);
+        return text;
       });
-    },
-    3 * PATIENCE + ROUNDS * 1_000,
-  );
+    await withstands(async () => {
+      for (let round = 0; round < ROUNDS; round++) {
+        const words = await fc.sample(word, { seed: SEED * ROUNDS + round, numRuns: 8 });
+        await Promise.all(
+          words.flatMap((text, index) => [
+            attack((socket) => {
+              for (const frame of [FIELDS[(round * 8 + index) % FIELDS.length]?.(text) ?? []].flat())
+                socket.write(frame);
+            }),
+            attack((socket) => PUBLISHES[(round + index) % PUBLISHES.length]?.(socket, text)),
+          ]),
+        );
+      }
+    });
+  });
 
   it("gives its owner what was in it", async () => {
     const owner = await AmqpSocket.open(at, await as("other"));

@@ -63,26 +63,22 @@ async function logInAndSend(): Promise<void> {
   await client.close();
 }
 
-it.for(Object.keys(FLOODS))(
-  "an SDK logs in beside strangers that each send %s",
-  { timeout: 300_000 },
-  async (flood) => {
-    const open = new Set<ReturnType<typeof createConnection>>();
-    const intrude = async (): Promise<void> => {
-      const socket = createConnection(gateway.port, "127.0.0.1").on("error", () => undefined);
-      open.add(socket.on("close", () => open.delete(socket)).resume());
-      for (const [at, part] of (FLOODS[flood] ?? []).entries()) {
-        if (at > 0) await once(socket, "data");
-        socket.write(part);
-      }
-    };
-    try {
-      for (let count = 0; count < STRANGERS; count += 100)
-        await Promise.all([...Array.from({ length: 100 }, intrude), logInAndSend()]);
-      await expect.poll(() => open.size).toBeLessThan(STRANGERS / 4);
-      await logInAndSend();
-    } finally {
-      for (const socket of open) socket.destroy();
+it.for(Object.keys(FLOODS))("an SDK logs in beside strangers that each send %s", async (flood) => {
+  const open = new Set<ReturnType<typeof createConnection>>();
+  const intrude = async (): Promise<void> => {
+    const socket = createConnection(gateway.port, "127.0.0.1").on("error", () => undefined);
+    open.add(socket.on("close", () => open.delete(socket)).resume());
+    for (const [at, part] of (FLOODS[flood] ?? []).entries()) {
+      if (at > 0) await once(socket, "data");
+      socket.write(part);
     }
-  },
-);
+  };
+  try {
+    for (let count = 0; count < STRANGERS; count += 100)
+      await Promise.all([...Array.from({ length: 100 }, intrude), logInAndSend()]);
+    await expect.poll(() => open.size).toBeLessThan(STRANGERS / 4);
+    await logInAndSend();
+  } finally {
+    for (const socket of open) socket.destroy();
+  }
+});

@@ -192,7 +192,7 @@ describe.each([1, 3])("on %i NATS servers", (servers) => {
     await site.leader.crash();
     await until(() => received.length > 5_000);
     await cluster?.stepDown("killed", "c");
-    await expect.poll(() => new Set(textsOf(received)).size, { timeout: 90_000 }).toBe(texts.length);
+    await expect.poll(() => new Set(textsOf(received)).size).toBe(texts.length);
     expect([...new Set(textsOf(received))]).toEqual(texts);
     expect(new Set(received.map(({ properties }) => properties.messageId)).size).toBe(texts.length);
   });

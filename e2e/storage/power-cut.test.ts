@@ -32,7 +32,7 @@ it.for([
   { keeps: "every confirmed message by default", sync: undefined },
   { keeps: "messages confirmed after the restart with AMQP_SYNC=interval", sync: "interval" },
   { keeps: "every confirmed message with AMQP_SYNC=always", sync: "always" },
-])("delivers $keeps", { timeout: (CUTS + 2) * PATIENCE }, async ({ sync }, { skip }) => {
+])("delivers $keeps", async ({ sync }, { skip }) => {
   expect(CUTS, "AMQP_POWER_CUTS").toBeGreaterThan(0);
   const reason = await whyNoDisk();
   skip(reason !== undefined, reason);

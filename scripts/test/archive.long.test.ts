@@ -18,13 +18,11 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { own, releaseAll, temporaryFolder } from "@amqp/harness/owned.ts";
 import { missing } from "@amqp/harness/script.ts";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { GO_ENV, missingGo } from "../../e2e/clients/go/go.ts";
 import { folderFrom, missingRecipeLibraries } from "../../e2e/clients/recipes/recipes.ts";
 import { output, root } from "../child.mjs";
 import { productionPackages } from "./production-packages.ts";
-
-vi.setConfig({ testTimeout: 600_000, hookTimeout: 900_000 });
 
 const checkout = fileURLToPath(root);
 const CLIENTS = join(checkout, "e2e/clients");

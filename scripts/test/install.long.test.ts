@@ -4,12 +4,11 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { output, root } from "../child.mjs";
 import { emptyProject, expectToInstall, expectToServe, node, npm, snapshot } from "./installations.ts";
 
 // Each test installs the build tools and builds all packages.
-vi.setConfig({ testTimeout: 900_000 });
 
 const repository = await snapshot();
 const gitUrl = `git+${pathToFileURL(repository)}`;

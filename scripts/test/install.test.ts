@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { expectToInstall, npm, snapshot } from "./installations.ts";
 
-test("the one tarball of npm run release", { timeout: 900_000 }, async () => {
+test("the one tarball of npm run release", async () => {
   const repository = await snapshot();
   await npm(repository, "run", "release");
   const tarballs = readdirSync(join(repository, "release")).filter((name) => name.endsWith(".tgz"));

@@ -62,7 +62,7 @@ test("a release that failed halfway is repeated, marked as a candidate, and tagg
   const candidate = expect.objectContaining({ "dist-tags": { rc: version } });
   expect([...stored.values()]).toEqual([candidate, candidate]);
   expect(await output("git", ["tag"], { cwd })).toBe(`v${version}\n`);
-}, 120_000);
+});
 
 test("a release is refused if its tag names another version or another commit", async () => {
   const cwd = await workspace();

@@ -39,7 +39,7 @@ describe.skipIf(missingRabbitMq() !== undefined)("the RabbitMQ profile", () => {
     await cluster.stop();
   });
 
-  it.for(SEEDS)("answers as RabbitMQ does, with seed %i", { timeout: 5 * PATIENCE }, async (seed) => {
+  it.for(SEEDS)("answers as RabbitMQ does, with seed %i", async (seed) => {
     const found = await compare(brokers, programOf(seed, STEPS));
     if (found === undefined) return;
     const { steps, subject, rabbitmq, ours } = await shrink(brokers, found, 2 * PATIENCE);

@@ -78,7 +78,7 @@ describe.for(["hip", "rabbitmq"])("the profile %s", (profile) => {
   });
 });
 
-it("answers huge definitions under a heap of 512 MiB", { timeout: 300_000 }, async () => {
+it("answers huge definitions under a heap of 512 MiB", async () => {
   const env = { AMQP_PROFILE: "rabbitmq", AMQP_MANAGEMENT_PORT: "0" };
   const gateway = await startGateway({ env, program: [process.execPath, SMALL_HEAP, BIN] });
   const empty = { queues: Array(990_000).fill({}) };

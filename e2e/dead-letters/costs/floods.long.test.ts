@@ -14,7 +14,6 @@ const MIN_JOBS = 40;
 
 it.for(FLOODS)(
   "beside a flood, a limit holds and the worker receives (%s, %s, AMQP %s, %i gateways)",
-  { timeout: 300_000 },
   async ([cause, profile, protocol, gateways]) => {
     const site = await openSite({ profile, distanceMs: 0, gateways });
     // The other floods' messages expire before a busy machine delivers them. The table of endless traffic has longer
@@ -55,7 +54,7 @@ it("only the publisher of a full queue pauses while its dead letters are not sto
   await fill(channel, "quiet", 2_000, BODY);
 });
 
-it("the gateway holds few of the messages that reject-publish-dlx has rejected", { timeout: 300_000 }, async () => {
+it("the gateway holds few of the messages that reject-publish-dlx has rejected", async () => {
   const site = await openSite({ profile: "rabbitmq", distanceMs: 25, gateways: 1 });
   const channel = await declareFull(site, "reject-publish-dlx");
   const progress = { sent: 0 };

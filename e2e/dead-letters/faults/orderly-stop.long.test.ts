@@ -6,7 +6,7 @@ import { openSite } from "../../harness/sites/distant.ts";
 
 const JOBS = 20_000;
 
-it("an orderly stop stores no dead letter twice, and loses none", { timeout: 180_000 }, async () => {
+it("an orderly stop stores no dead letter twice, and loses none", async () => {
   const site = await openSite({ profile: "rabbitmq", distanceMs: 100, gateways: 1 });
   const channel = await site.channel();
   await channel.assertQueue("dead");
@@ -15,7 +15,7 @@ it("an orderly stop stores no dead letter twice, and loses none", { timeout: 180
   await channel.waitForConfirms();
   const taken: amqp.Message[] = [];
   await channel.consume("jobs", (job) => job && taken.push(job));
-  await expect.poll(() => taken.length, { timeout: 120_000 }).toBe(JOBS);
+  await expect.poll(() => taken.length).toBe(JOBS);
   channel.nackAll(false);
   await channel.prefetch(1);
   expect(await site.gateway.kill("SIGTERM")).toMatchObject({ code: 0 });
@@ -25,7 +25,7 @@ it("an orderly stop stores no dead letter twice, and loses none", { timeout: 180
   const reader = await (await amqp.connect(next.url)).on("error", () => undefined).createChannel();
   const letters: string[] = [];
   await reader.consume("dead", (letter) => letters.push(`${letter?.content}`), { noAck: true });
-  await expect.poll(() => new Set(letters).size, { timeout: 60_000 }).toBe(JOBS);
+  await expect.poll(() => new Set(letters).size).toBe(JOBS);
   // A count of the source waits for its dead letters.
   expect(await reader.checkQueue("jobs")).toMatchObject({ messageCount: 0 });
   expect(await reader.checkQueue("dead")).toMatchObject({ messageCount: 0 });

@@ -11,7 +11,6 @@ const BODY = Buffer.from("job");
 
 it.for(["hip", "rabbitmq"] as const)(
   "%s: a queue with over 1,000 bindings is counted and purged beside another queue's messages",
-  { timeout: 180_000 },
   async (profile) => {
     const site = await openSite({ profile, distanceMs: 10, gateways: 1 });
     const [channel, publisher, worker] = [await site.channel(), await site.channel(), await site.channel()];

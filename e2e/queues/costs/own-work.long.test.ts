@@ -141,4 +141,4 @@ it("with ids in routing keys, one compaction starts a scan that removes all but 
   await expect.poll(async () => (await stored()) === 300 || compactions() > before + 2).toBe(true);
   expect(await stored()).toBe(300);
   await consume(gateway.url, "unread", 300, "ack");
-}, 180_000);
+});

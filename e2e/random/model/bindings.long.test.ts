@@ -2,7 +2,7 @@
 import { describe, it } from "vitest";
 import { ownTarget, target } from "../../harness/gateways/target.ts";
 import { untilStreamEmpty } from "../../harness/nats/client.ts";
-import { expectNoDifference, PATIENT } from "./seeds.ts";
+import { expectNoDifference } from "./seeds.ts";
 
 ownTarget();
 
@@ -10,7 +10,7 @@ const [only, count] = [process.env.AMQP_MODEL_SEED, Number(process.env.AMQP_MODE
 const SEEDS = only === undefined ? Array.from({ length: count }, (_, seed) => seed + 2) : [Number(only)];
 
 describe("a broker against the model of AMQP", () => {
-  it.concurrent.each(SEEDS)("seed %i", PATIENT, expectNoDifference);
+  it.concurrent.each(SEEDS)("seed %i", expectNoDifference);
 
   it("has nothing left on NATS once every queue was read to its end", async () => {
     const { natsUrl } = target();

@@ -5,13 +5,13 @@ import { describe, expect, it } from "vitest";
 import { ownTarget, target } from "../../harness/gateways/target.ts";
 import { untilStreamEmpty } from "../../harness/nats/client.ts";
 import { history, type Operation, shrink } from "./operations.ts";
-import { expectNoDifference, PATIENT } from "./seeds.ts";
+import { expectNoDifference } from "./seeds.ts";
 
 // At the end the whole stream is looked at.
 ownTarget();
 
 describe("a broker against the model of AMQP", () => {
-  it("seed 1", PATIENT, () => expectNoDifference(1));
+  it("seed 1", () => expectNoDifference(1));
 
   it("has nothing left on NATS once every queue was read to its end", async () => {
     const { natsUrl } = target();

@@ -12,9 +12,6 @@ const STEPS = Number(process.env.AMQP_MODEL_STEPS ?? 1_000);
 /** Milliseconds spent on a shorter history. */
 const SHRINKING = Number(process.env.AMQP_MODEL_SHRINKING ?? 30_000);
 
-/** The time that a history may take. */
-export const PATIENT = { timeout: 3 * PATIENCE + STEPS * 50 + SHRINKING };
-
 /** Fails where broker and model differ. */
 export async function expectNoDifference(seed: number): Promise<void> {
   const operations = await history(seed, STEPS);

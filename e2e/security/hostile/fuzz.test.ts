@@ -165,39 +165,35 @@ async function run(port: number, octets: Buffer, piece: number, reset: boolean, 
   return said;
 }
 
-it(
-  "survives damaged conversations",
-  async () => {
-    const gateway = await startProbed();
-    const canary = await startCanary(gateway);
-    const valid = conversation();
-    // Undamaged it is answered to its end: what is damaged below is worth damaging.
-    const answer = await run(gateway.port, valid, 1_000_000, false, PATIENCE);
-    expect(answer.subarray(-12).equals(methodOf(0, "connection.close-ok", {}))).toBe(true);
-    let before = 0;
-    for (let round = 0; round < ROUNDS; round++) {
-      if (round === WARM_UP_ROUNDS) before = await retainedBytes(gateway);
-      const drawn = await fc.sample(attack, { seed: SEED * ROUNDS + round, numRuns: 20 });
-      await Promise.all(
-        drawn.map(({ mutations, piece, reset }) =>
-          run(
-            gateway.port,
-            mutations.reduce((octets, mutate) => mutate(octets), valid),
-            piece,
-            reset,
-          ),
+it("survives damaged conversations", async () => {
+  const gateway = await startProbed();
+  const canary = await startCanary(gateway);
+  const valid = conversation();
+  // Undamaged it is answered to its end: what is damaged below is worth damaging.
+  const answer = await run(gateway.port, valid, 1_000_000, false, PATIENCE);
+  expect(answer.subarray(-12).equals(methodOf(0, "connection.close-ok", {}))).toBe(true);
+  let before = 0;
+  for (let round = 0; round < ROUNDS; round++) {
+    if (round === WARM_UP_ROUNDS) before = await retainedBytes(gateway);
+    const drawn = await fc.sample(attack, { seed: SEED * ROUNDS + round, numRuns: 20 });
+    await Promise.all(
+      drawn.map(({ mutations, piece, reset }) =>
+        run(
+          gateway.port,
+          mutations.reduce((octets, mutate) => mutate(octets), valid),
+          piece,
+          reset,
         ),
-      );
-      await canary.sung(1);
-    }
-    await canary.end();
-    // The last connections may still be closing.
-    const growth = async (): Promise<number> => (await retainedBytes(gateway)) - before;
-    await expect.poll(growth, { interval: 500 }).toBeLessThan(NOISE_BYTES + ROUNDS * TOPOLOGY_BYTES_PER_ROUND);
-    // A bug is answered with 541 and logged: there must be none.
-    const bugs = gateway.lines.filter(({ level }) => level === "error" || level === "fatal");
-    expect(bugs).toEqual([]);
-    await gateway.stop();
-  },
-  3 * PATIENCE + ROUNDS * 1_000,
-);
+      ),
+    );
+    await canary.sung(1);
+  }
+  await canary.end();
+  // The last connections may still be closing.
+  const growth = async (): Promise<number> => (await retainedBytes(gateway)) - before;
+  await expect.poll(growth, { interval: 500 }).toBeLessThan(NOISE_BYTES + ROUNDS * TOPOLOGY_BYTES_PER_ROUND);
+  // A bug is answered with 541 and logged: there must be none.
+  const bugs = gateway.lines.filter(({ level }) => level === "error" || level === "fatal");
+  expect(bugs).toEqual([]);
+  await gateway.stop();
+});

@@ -86,31 +86,27 @@ describe("a reader that does not read", () => {
     ["without acks", true, "0-9-1"],
     ["with acks and no prefetch", false, "0-9-1"],
     ["with credit for all in AMQP 1.0", false, "1.0"],
-  ])(
-    `with ${MIB} MiB behind it, %s, leaves memory flat and the rest of them on NATS`,
-    async (_, noAck, protocol) => {
-      const queue = `deaf-${noAck}`;
-      const publisher = await fill(queue);
-      const canary = await startCanary(gateway);
-      const growth = await growthDuring(gateway.pid, async () => {
-        const consume = methodOf(1, "basic.consume", { queue, consumerTag: "t", noAck });
-        const deaf = await (protocol === "1.0" ? deafClient10(queue) : deafClient(consume));
-        await new Promise((resolve) => setTimeout(resolve, 4_000));
-        await canary.sung(21);
-        deaf.destroy();
-      });
-      await canary.end();
-      expect(growth).toBeLessThan(120);
-      // With acks all of it is ready again at once; without them only what went to the socket is gone.
-      const left = await ready(publisher, queue);
-      if (noAck) expect(left).toBeGreaterThan(MESSAGES - 40 * 16);
-      else await expect.poll(() => ready(publisher, queue)).toBe(MESSAGES);
-      publisher.send(1, "queue.delete", { queue });
-      await publisher.expect("queue.delete-ok");
-      publisher.destroy();
-    },
-    120_000,
-  );
+  ])(`with ${MIB} MiB behind it, %s, leaves memory flat and the rest of them on NATS`, async (_, noAck, protocol) => {
+    const queue = `deaf-${noAck}`;
+    const publisher = await fill(queue);
+    const canary = await startCanary(gateway);
+    const growth = await growthDuring(gateway.pid, async () => {
+      const consume = methodOf(1, "basic.consume", { queue, consumerTag: "t", noAck });
+      const deaf = await (protocol === "1.0" ? deafClient10(queue) : deafClient(consume));
+      await new Promise((resolve) => setTimeout(resolve, 4_000));
+      await canary.sung(21);
+      deaf.destroy();
+    });
+    await canary.end();
+    expect(growth).toBeLessThan(120);
+    // With acks all of it is ready again at once; without them only what went to the socket is gone.
+    const left = await ready(publisher, queue);
+    if (noAck) expect(left).toBeGreaterThan(MESSAGES - 40 * 16);
+    else await expect.poll(() => ready(publisher, queue)).toBe(MESSAGES);
+    publisher.send(1, "queue.delete", { queue });
+    await publisher.expect("queue.delete-ok");
+    publisher.destroy();
+  });
 
   it("while it asks and asks is not answered without end", async () => {
     const canary = await startCanary(gateway);

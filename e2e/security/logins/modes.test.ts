@@ -129,10 +129,10 @@ describe("two tenants", () => {
       const message = await a.get("back");
       if (message !== false) a.nack(message);
     }
-    await expect.poll(first, { timeout: 15_000 }).toBe(litter + 1);
+    await expect.poll(first).toBe(litter + 1);
     // The ack wait, after which it would come by itself, is five minutes.
     const got: string[] = [];
-    await expect.poll(async () => got.push(...(await drain(a, "back"))), { timeout: 10_000 }).toBe(2);
+    await expect.poll(async () => got.push(...(await drain(a, "back")))).toBe(2);
     expect(got.toSorted()).toEqual(["one", "two"]);
     await a.deleteQueue("back");
   });

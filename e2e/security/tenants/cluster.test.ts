@@ -6,7 +6,7 @@ import { freePort } from "../../harness/free-ports.ts";
 import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { failToStart } from "../../harness/gateways/gateway.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
-import { PATIENCE, until } from "../../harness/patience.ts";
+import { until } from "../../harness/patience.ts";
 import { connect, connectionString, entityFile } from "../../harness/servicebus/namespace.ts";
 import { burst } from "../../harness/sites/site.ts";
 import { perVhost, workIn } from "./site.ts";
@@ -26,9 +26,7 @@ const settings = (limits: object, vhosts: string): Record<string, string> => ({
   ...perVhost(limits),
 });
 
-it("serves the other tenants, stays ready and starts while a stream has no leader", {
-  timeout: 3 * PATIENCE,
-}, async () => {
+it("serves the other tenants, stays ready and starts while a stream has no leader", async () => {
   const limits = { vhosts: { far: single("n3"), near: single("n1") }, namespaces: { far: single("n3") } };
   const env = settings(limits, "far,near,safe");
   const ops = await freePort();

@@ -27,7 +27,6 @@ const countDeadLetters = async (gateway: BootedGateway) =>
 
 it.for([1, 3])(
   "live messages pass the kept ones, also after a restart and through a second gateway, on %i servers",
-  { timeout: 900_000 },
   async (servers) => {
     const cluster = servers > 1 ? await NatsCluster.start() : undefined;
     onTestFinished(() => cluster?.stop());

@@ -60,7 +60,7 @@ async function processSessions(
   }
 }
 
-it("a rolling restart repeats neither long jobs nor the short jobs of sessions", { timeout: 240_000 }, async () => {
+it("a rolling restart repeats neither long jobs nor the short jobs of sessions", async () => {
   const cluster = await NatsCluster.start();
   const AMQP_SERVICEBUS_CONFIG = entityFile([
     { Name: "jobs", Properties: { LockDuration: `PT${LOCK_SECONDS}S` } },

@@ -1,12 +1,10 @@
 // One delivery that a client never acknowledges keeps itself, and nothing of what its queue settles after it: also
 // where the stream has a size limit, so that publishers would wait for ever.
 import amqp, { type ConsumeMessage } from "amqplib";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { type NatsClient, openNats } from "../../harness/nats/client.ts";
 import { releaseAll } from "../../harness/owned.ts";
-
-vi.setConfig({ testTimeout: 180_000 });
 
 const LIMIT = 8 * 1024 * 1024;
 const BODY = Buffer.alloc(4 * 1024, "x");

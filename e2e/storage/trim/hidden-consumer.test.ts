@@ -120,7 +120,7 @@ it("keeps a consumer with messages whose queue's record was lost, and warns", as
   await (await natsClient.bucket()).delete("q.deleted");
 
   const { lines } = await bootGateway({ env });
-  await expect.poll(() => natsClient.consumers(), { timeout: 60_000 }).not.toContain("deleted");
+  await expect.poll(() => natsClient.consumers()).not.toContain("deleted");
   await expect.poll(() => lines).toContainEqual(expect.objectContaining({ queue: "lost", messages: 1 }));
   expect(await natsClient.manager.consumers.info("AMQP", "lost")).toMatchObject({ num_pending: 1 });
 });

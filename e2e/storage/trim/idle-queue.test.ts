@@ -3,11 +3,10 @@
 import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import amqp from "amqplib";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { type BootedGateway, bootGateway } from "../../harness/gateways/booted.ts";
 import { releaseAll } from "../../harness/owned.ts";
-
-vi.setConfig({ testTimeout: 180_000 });
+import { until } from "../../harness/patience.ts";
 
 let gateway: BootedGateway;
 let natsClient: NatsConnection;
@@ -49,11 +48,11 @@ it("keeps less than a tenth of what passes beside a queue that stands still", as
       else channel.publish("events", `busy.${published % 7}`, Buffer.alloc(100));
     }
     await channel.waitForConfirms();
-    await vi.waitUntil(() => passed === published, { timeout: 30_000, interval: 1 });
+    await until(() => passed === published);
   };
   while (passed < 25_000 || (await stored()) * 10 > passed) await pass();
 
-  await expect.poll(stored, { timeout: 60_000 }).toBe(1);
+  await expect.poll(stored).toBe(1);
   const first = await channel.get("forgotten", { noAck: true });
   expect(first === false ? undefined : first.content.toString()).toBe("first");
   await connection.close();

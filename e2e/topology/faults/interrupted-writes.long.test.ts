@@ -107,7 +107,7 @@ async function run(operation: Operation, armed?: Request & { readonly fault: Fau
   return { requests, broken };
 }
 
-it.for(rows)("%s keeps the laws", { timeout: 10 * PATIENCE }, async ([, operation]) => {
+it.for(rows)("%s keeps the laws", async ([, operation]) => {
   const { requests, broken } = await run(operation);
   expect(broken).toBeUndefined();
   expect(requests).not.toEqual([]);

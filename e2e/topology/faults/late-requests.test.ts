@@ -119,7 +119,7 @@ it.for([{ durable: true }, { durable: false }, { next: "bind" }, { next: "unbind
     if (next === "bind") await channel.bindQueue("work", "amq.direct", "newer");
     if (next === "unbind") await channel.unbindQueue("work", "amq.direct", "old");
 
-    await expect.poll(() => [...received].sort(), { timeout: 45_000 }).toEqual(["bound", "direct"]);
+    await expect.poll(() => [...received].sort()).toEqual(["bound", "direct"]);
     await natsClient.close();
     await gateway.stop();
   },
@@ -189,7 +189,7 @@ it.for(["%2F", "shop"])(
     slow.release();
     await binding;
 
-    await expect.poll(() => [...received].sort(), { timeout: 45_000 }).toEqual(["bound", "direct"]);
+    await expect.poll(() => [...received].sort()).toEqual(["bound", "direct"]);
     await gateway.stop();
   },
 );

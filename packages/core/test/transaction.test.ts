@@ -1,14 +1,12 @@
 /** Transactions on a real NATS server: all or nothing, also where the acknowledgements are lost with the gateway. */
 
 import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { JetStream } from "../src/ports/jetstream.ts";
 import type { Delivery } from "../src/ports/message.ts";
 import type { RoutedMessage, Settlement } from "../src/ports/virtual-host.ts";
 import { isRefusal } from "../src/refusals.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "./rig.ts";
-
-vi.setConfig({ testTimeout: 60_000 });
 
 let server: NatsServer;
 let rig: Rig;
@@ -67,7 +65,7 @@ describe("a transaction", () => {
     await moveTwo();
     await rig.drop();
     const taker = await Taker.on(other.broker, other.broker.openClient(), "from");
-    await expect.poll(() => taker.deliveries.length, { timeout: 30_000 }).toBe(2);
+    await expect.poll(() => taker.deliveries.length).toBe(2);
     expect(taker.deliveries.map(({ body }) => Buffer.from(body).toString())).toEqual(["2", "3"]);
     expect(await drain(other.broker, other.broker.openClient(), "to")).toEqual(["a", "b"]);
     await other.close();

@@ -6,7 +6,7 @@ import { BACKGROUNDS, type Background } from "./backgrounds.ts";
 import { OPERATIONS, type Operation } from "./operations.ts";
 import { preparerOn, ROWS, runsOf, startBackground } from "./table.ts";
 
-it.for(ROWS)("%s", { timeout: 600_000 }, async ([, row]) => {
+it.for(ROWS)("%s", async ([, row]) => {
   const background: Background = BACKGROUNDS[row.background];
   const site = await openSite(row.settings);
   await startBackground(site, background);

@@ -11,9 +11,7 @@ async function workOf(queues: number): Promise<{ total: number; longestTurn: num
   return JSON.parse((await promisify(execFile)(process.execPath, args, { env })).stdout);
 }
 
-it("five times the queues take about five times the work, in turns that hardly grow", {
-  timeout: 600_000,
-}, async () => {
+it("five times the queues take about five times the work, in turns that hardly grow", async () => {
   const [small, large] = [await workOf(2_000), await workOf(10_000)];
   // A round that has failed is quick too.
   const kinds = [

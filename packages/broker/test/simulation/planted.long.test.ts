@@ -4,7 +4,6 @@ import { SCENARIO_SEEDS, simulate } from "./launch.ts";
 import { PLANTED } from "./planted.ts";
 import type { PLANTED_IN_SERVICE_BUS } from "./servicebus/planted.ts";
 
-const TIMEOUT = { timeout: 300_000 };
 /** A scenario's client fails with this condition when it uses a lock that has ended early. */
 const LOCK_LOST = "com.microsoft:message-lock-lost";
 const ONE_HOLDER = "a lock has one holder";
@@ -47,29 +46,24 @@ const FAILURES: Record<keyof typeof PLANTED_IN_SERVICE_BUS, string> = {
 const runPlanted = (name: string, ...flags: string[]) =>
   simulate(...SCENARIO_SEEDS, "--scenario", `^${name}:`, "--plant", name, ...flags);
 
-it("a seed gives the same history alone and behind another seed", TIMEOUT, async () => {
+it("a seed gives the same history alone and behind another seed", async () => {
   const history = async (...seeds: string[]) => (await simulate(...seeds, "--trace")).split("\n").slice(0, -2);
   const [alone, behind] = await Promise.all([history("8"), history("7", "2")]);
   expect(alone.length).toBeGreaterThan(100);
   expect(behind.slice(-alone.length)).toEqual(alone);
 });
 
-it.for(Object.keys(PLANTED))("its scenario finds the planted fault %s", TIMEOUT, async (name) => {
+it.for(Object.keys(PLANTED))("its scenario finds the planted fault %s", async (name) => {
   expect(await runPlanted(name)).toMatch(new RegExp(`^seed \\d+, "${name}:`));
 });
 
-it.for(Object.entries(FAILURES))(
-  "its scenario finds the planted fault %s of Service Bus",
-  TIMEOUT,
-  async ([name, failure]) => {
-    expect(await runPlanted(name, "--servicebus")).toMatch(new RegExp(`^seed \\d+, "${name}:.*": .*${failure}`));
-  },
-);
+it.for(Object.entries(FAILURES))("its scenario finds the planted fault %s of Service Bus", async ([name, failure]) => {
+  expect(await runPlanted(name, "--servicebus")).toMatch(new RegExp(`^seed \\d+, "${name}:.*": .*${failure}`));
+});
 
 // No scenario knows the next fault that loses dead letters, so the random runs must be able to find such faults too.
 it.for(["one-round", "rejections-unasked", "target-unawaited", "expiry-gives-up"])(
   "300 random runs find the planted fault %s",
-  { timeout: 900_000 },
   async (name) => {
     expect(await simulate("1", "300", "--plant", name)).toMatch(/^seed \d+: conservation/);
   },

@@ -4,13 +4,11 @@ import { SCENARIO_SEEDS, simulate } from "./launch.ts";
 import { PLANTED } from "./planted.ts";
 import { findFaultsWithoutScenario, findMisplacedPatches } from "./planted-checks.ts";
 
-const TIMEOUT = { timeout: 600_000 };
-
-it("whole gateways keep every law with 30 seeds, and leave no timer", TIMEOUT, async () => {
+it("whole gateways keep every law with 30 seeds, and leave no timer", async () => {
   expect(await simulate("1", "30")).toBe("0 of 30 runs failed\n");
 });
 
-it("each known race ends well", TIMEOUT, async () => {
+it("each known race ends well", async () => {
   expect(await simulate(...SCENARIO_SEEDS, "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
 });
 

@@ -59,9 +59,9 @@ test("a gateway that gets a new id while it takes the leader's lease does not le
   });
   isWaiting = false;
   // The lease expires, and is taken again.
-  await expect.poll(() => isWaiting, { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => isWaiting).toBe(true);
   await endLease(former);
-  await expect.poll(() => alive().some((id) => id !== former), { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => alive().some((id) => id !== former)).toBe(true);
   const [present] = alive();
   open();
   const other = await openRig(server.url);
@@ -69,4 +69,4 @@ test("a gateway that gets a new id while it takes the leader's lease does not le
   await other.broker.declareQueue(other.broker.openClient(), queueSpec("q"));
   await topology.sync();
   expect(topology.leader()).toBe(present);
-}, 40_000);
+});

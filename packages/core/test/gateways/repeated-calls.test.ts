@@ -74,7 +74,7 @@ test("an exclusive queue is deleted if its gateway ended during the declaration"
   slow.release();
   const client = leader.broker.openClient();
   const declare = () => leader.broker.declareQueue(client, queueSpec("own", { exclusive: true }));
-  await expect.poll(declare, { timeout: 20_000 }).toMatchObject({ name: "own" });
+  await expect.poll(declare).toMatchObject({ name: "own" });
   await leader.close();
 });
 
@@ -93,7 +93,7 @@ test("an exclusive queue is deleted if its record is stored after its connection
   await expect(rig.broker.declareQueue(client, queueSpec("own", { exclusive: true }))).rejects.toThrow("delayed");
   await rig.broker.closeClient(client);
   expect(await storeLate()).not.toBe("conflict");
-  await expect.poll(() => codeOf(rig, "own"), { timeout: 20_000 }).toBe(404);
+  await expect.poll(() => codeOf(rig, "own")).toBe(404);
   await rig.close();
 });
 

@@ -40,7 +40,7 @@ test("a cursor whose narrowing failed is narrowed later", async () => {
   await expect.poll(filters).toEqual(["amqp._.q"]);
   await publish(broker, "x", "k", "nobody's");
   expect(await drain(broker, session, "q")).toEqual([]);
-  await expect.poll(() => stored(js), { timeout: 10_000 }).toBe(0);
+  await expect.poll(() => stored(js)).toBe(0);
   await broker.deleteQueue(session, "q", { ifUnused: false, ifEmpty: false });
   await close();
 });

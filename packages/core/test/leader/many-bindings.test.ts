@@ -33,7 +33,7 @@ test("the queue gets what is bound, from each bind on, and its consumer has its 
   }
   const taker = await Taker.on(broker, session, "q", KEYS.length);
   const texts = (): string[] => taker.deliveries.map(({ body }) => Buffer.from(body).toString());
-  await expect.poll(texts, { timeout: 20_000 }).toEqual(KEYS.map((_, place) => `${place}`));
+  await expect.poll(texts).toEqual(KEYS.map((_, place) => `${place}`));
   const filters = async (): Promise<number | undefined> => (await js.consumerState("q"))?.filters.length;
-  await expect.poll(filters, { timeout: 20_000 }).toBe(KEYS.length + 1);
+  await expect.poll(filters).toBe(KEYS.length + 1);
 });

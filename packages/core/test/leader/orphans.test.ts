@@ -19,13 +19,13 @@ test("a NATS client's consumer that has no leader then is left alone", async () 
   const { consumers } = await jetstreamManager(await server.connect());
   await consumers.add("AMQP", { durable_name: READER, ack_policy: "explicit" });
   await js.createConsumer({ queue: ORPHAN, filters: ["amqp._.orphan"], revision: 1, queueId: 1 });
-  await expect.poll(() => js.consumerState(ORPHAN), { timeout: 60_000 }).toBeUndefined();
+  await expect.poll(() => js.consumerState(ORPHAN)).toBeUndefined();
   expect(reads).toBeGreaterThan(0);
   await new Promise((resolve) => setTimeout(resolve, 1_000));
   await expect(consumers.info("AMQP", READER)).resolves.toMatchObject({ name: READER });
   await close();
   await server.stop();
-}, 90_000);
+});
 
 /** Lists the reader as one that does not answer, of which only the name is known. */
 function leaderless(js: JetStream, read: () => void): JetStream {

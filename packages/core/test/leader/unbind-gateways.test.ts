@@ -21,31 +21,27 @@ describe("nothing that was published after unbind-ok enters", () => {
   test.each([
     ["where a gateway knows that it is being undone, and no more yet", (bucket: Bucket) => late(bucket, 60)],
     ["where a gateway is of a version that knows nothing of `closing`", (bucket: Bucket) => late(old(bucket), 60)],
-  ])(
-    "%s",
-    async (_, bucket) => {
-      const [broker, session] = await stage.gateway();
-      await bound(broker, session);
-      const [other, theirs] = await stage.gateway({ bucket });
-      const taker = await Taker.on(other, theirs, "q", 1_000);
-      const expected: string[] = [];
-      for (let round = 0; round < 10; round++) {
-        await broker.bind(session, [ON_K]);
-        await publish(broker, "x", "k", `in ${round}`);
-        expect(await broker.unbind(session, ON_K)).toBeUndefined();
-        await publish(broker, "x", "k", `out ${round}`);
-        expected.push(`in ${round}`);
-        if (round % 3 === 0) expect(await other.get(theirs, "q", { acknowledge: true })).toMatchObject({ messages: 0 });
-      }
-      await publish(broker, "x", "l", "end");
-      await soon(() => textsOf(taker).includes("end")).toBe(true);
-      expect(textsOf(taker)).toEqual([...expected, "end"]);
-      expect(await other.checkQueue(theirs, "q")).toMatchObject({ messages: 0 });
-      expect(taker.deliveries.some(({ redelivered }) => redelivered)).toBe(false);
-      for (const delivery of taker.deliveries) delivery.settle("complete");
-    },
-    20_000,
-  );
+  ])("%s", async (_, bucket) => {
+    const [broker, session] = await stage.gateway();
+    await bound(broker, session);
+    const [other, theirs] = await stage.gateway({ bucket });
+    const taker = await Taker.on(other, theirs, "q", 1_000);
+    const expected: string[] = [];
+    for (let round = 0; round < 10; round++) {
+      await broker.bind(session, [ON_K]);
+      await publish(broker, "x", "k", `in ${round}`);
+      expect(await broker.unbind(session, ON_K)).toBeUndefined();
+      await publish(broker, "x", "k", `out ${round}`);
+      expected.push(`in ${round}`);
+      if (round % 3 === 0) expect(await other.get(theirs, "q", { acknowledge: true })).toMatchObject({ messages: 0 });
+    }
+    await publish(broker, "x", "l", "end");
+    await soon(() => textsOf(taker).includes("end")).toBe(true);
+    expect(textsOf(taker)).toEqual([...expected, "end"]);
+    expect(await other.checkQueue(theirs, "q")).toMatchObject({ messages: 0 });
+    expect(taker.deliveries.some(({ redelivered }) => redelivered)).toBe(false);
+    for (const delivery of taker.deliveries) delivery.settle("complete");
+  });
 });
 
 describe("an undoing that was left in the middle", () => {

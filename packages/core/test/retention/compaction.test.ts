@@ -7,13 +7,11 @@ import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { compareVersions } from "@amqp/util";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import type { TrimmedStream } from "../../src/ports/jetstream.ts";
 import { isRefusal } from "../../src/refusals.ts";
 import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
-
-vi.setConfig({ testTimeout: 60_000 });
 
 type Step = "allConsumers" | "nextAbove" | "subjects" | "purge";
 
@@ -200,9 +198,7 @@ test.for([0, 100])(
   },
 );
 
-test("messages on thousands of subjects go together, but for those that a queue needs", {
-  timeout: 150_000,
-}, async () => {
+test("messages on thousands of subjects go together, but for those that a queue needs", async () => {
   const { broker } = rig;
   const session = broker.openClient();
   await broker.declareQueue(session, queueSpec("work"));
@@ -310,6 +306,6 @@ test("the records of transactions stay while their queue may need them, and go b
   await publish(broker, "", "work", "next");
   await expect.poll(() => taker.deliveries.length).toBe(5);
   taker.deliveries[4]?.settle("complete");
-  await expect.poll(records, { timeout: 30_000 }).toBe(0);
+  await expect.poll(records).toBe(0);
   expect(await drain(broker, session, "forgotten")).toEqual(["first"]);
 });

@@ -2,17 +2,14 @@ import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import * as fc from "fast-check";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { ConsumerState, Held, PulledMessage, StoredMessage, TrimmedStream } from "../../src/ports/jetstream.ts";
 import type { Delivery } from "../../src/ports/message.ts";
 import { neededBy } from "../../src/retention/settled.ts";
 import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
 
-vi.setConfig({ testTimeout: 60_000 });
-
-const soon = (rig: Rig, count: number): Promise<void> =>
-  expect.poll(() => stored(rig.js), { timeout: 30_000 }).toBe(count);
+const soon = (rig: Rig, count: number): Promise<void> => expect.poll(() => stored(rig.js)).toBe(count);
 
 /** Settles what it is given, except for what `keeps` names. */
 class Worker extends Taker {
@@ -106,7 +103,7 @@ describe("above a message that a client holds", () => {
       again.push(...(await drain(first.broker, here, "work")));
       return again.toSorted();
     };
-    await expect.poll(get, { timeout: 30_000 }).toEqual(["keep 1", "keep 2"]);
+    await expect.poll(get).toEqual(["keep 1", "keep 2"]);
     expect(await drain(second.broker, there, "other")).toHaveLength(10);
     await soon(first, 0);
   });
@@ -146,7 +143,7 @@ describe("above a message that a client holds", () => {
     const worker = (await Worker.on(other.broker, other.broker.openClient(), "work", 100_000)) as Worker;
     await Promise.all(Array.from({ length: 1_500 }, () => publish(broker, "", "work", "work")));
     await fill();
-    await expect.poll(() => worker.done, { timeout: 30_000 }).toBe(1_501);
+    await expect.poll(() => worker.done).toBe(1_501);
     await soon(other, 1);
   });
 

@@ -8,13 +8,11 @@ import { type NatsServer, startNats } from "@amqp/harness/nats/server.ts";
 import type { Bucket } from "@amqp/topology";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import type { ConsumerState, TrimmedStream } from "../../src/ports/jetstream.ts";
 import { before } from "../before.ts";
 import { stored } from "../nats/stored.ts";
 import { drain, exchangeSpec, openRig, publish, queueSpec, type Rig, Taker } from "../rig.ts";
-
-vi.setConfig({ testTimeout: 60_000 });
 
 type Step = "allConsumers" | "consumerNames" | "subjects" | "trim" | "purge";
 
@@ -66,7 +64,7 @@ function interrupted(stream: TrimmedStream): TrimmedStream {
   });
 }
 
-const soon = (count: number): Promise<void> => expect.poll(() => stored(rig.js), { timeout: 12_000 }).toBe(count);
+const soon = (count: number): Promise<void> => expect.poll(() => stored(rig.js)).toBe(count);
 /** After so many more trims, or looks that came to none. */
 const pass = (milliseconds = 3_500): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
@@ -274,7 +272,7 @@ test("what was handed back before a trim is there for the next client right afte
   await soon(3);
   expect(trims).toBeGreaterThan(0);
   // Its ack wait is five minutes.
-  await expect.poll(() => drain(broker, session, "q"), { timeout: 5_000 }).toEqual(["one", "two", "three"]);
+  await expect.poll(() => drain(broker, session, "q")).toEqual(["one", "two", "three"]);
 });
 
 test("a queue whose consumer somebody deleted has another one soon, with its messages", async () => {
@@ -311,6 +309,6 @@ test("what is published and requeued while all that there was is trimmed is ther
   await requeued;
   await soon(1);
   const taker = await Taker.on(broker, session, "q");
-  await expect.poll(() => taker.deliveries.length, { timeout: 15_000 }).toBe(1);
+  await expect.poll(() => taker.deliveries.length).toBe(1);
   taker.deliveries[0]?.settle("complete");
 });

@@ -153,7 +153,7 @@ beforeAll(async () => {
     }
     return results;
   });
-}, 900_000);
+});
 
 it("reaches the stores of the previous release, and revoked users", () => {
   expect(reached.size).toBeGreaterThan(recording.stores.length);

@@ -4,13 +4,11 @@ import { SCENARIO_SEEDS, simulate } from "../launch.ts";
 import { findFaultsWithoutScenario, findMisplacedPatches } from "../planted-checks.ts";
 import { PLANTED_IN_SERVICE_BUS } from "./planted.ts";
 
-const TIMEOUT = { timeout: 300_000 };
-
-it("Service Bus keeps every law with 20 seeds", TIMEOUT, async () => {
+it("Service Bus keeps every law with 20 seeds", async () => {
   expect(await simulate("1", "20", "--servicebus")).toBe("0 of 20 runs failed\n");
 });
 
-it("each scenario ends well", TIMEOUT, async () => {
+it("each scenario ends well", async () => {
   expect(await simulate(...SCENARIO_SEEDS, "--servicebus", "--scenario", ".")).toMatch(/^0 of \d+ runs failed/);
 });
 
