@@ -12,6 +12,7 @@ import { startProxy } from "../harness/faults/proxy.ts";
 import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { type Ran, runCommand, start } from "../harness/gateways/command.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
+import { inLongRun } from "../harness/long-run.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../harness/owned.ts";
@@ -145,35 +146,40 @@ it("restores the backup of a running gateway", async () => {
   await gateway.stop();
 });
 
-it.for([{}, { AMQP_STREAM_PER_VHOST: "1" }])("a restore brings no discarded message back, with %j", async (more) => {
-  const env = { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop", ...more };
-  const [saved, dataDir] = [join(temporaryFolder("backup"), "saved"), temporaryFolder("restored")];
-  const source = await bootGateway({ env });
-  const open = async ({ port }: BootedGateway) =>
-    channelOf(await login(port, { user: "a", password: "a", vhost: "shop" }));
-  const channel = await open(source);
-  const texts = Array.from({ length: 100 }, (_, index) => `${index}`);
-  const place = ["--vhost", "shop", "--data-dir", source.dataDir];
-  for (const type of ["classic", "quorum"]) {
-    await channel.assertQueue(type, { arguments: { "x-queue-type": type } });
-    for (const text of texts) await publish(channel, "", type, text);
-    const { out } = await run("queue", "peek", type, "--json", "-n", "100", ...place);
-    const sequences = [...out.matchAll(/"sequence": ?(\d+)/g)].map(([, each]) => each).filter((_, at) => at % 5 === 4);
-    expect(await run("queue", "discard", type, "--sequence", sequences.join(), ...place)).toMatchObject({ code: 0 });
-  }
-  // A classic queue stores its checkpoint in the background, and a count waits for that.
-  expect((await channel.checkQueue("classic")).messageCount).toBe(80);
-  expect(await run("backup", saved, "--data-dir", source.dataDir)).toMatchObject(DONE);
-  await source.stop();
-  expect(await run("restore", saved, "--data-dir", dataDir)).toMatchObject(DONE);
-  const restored = await bootGateway({ dataDir, env });
-  const reading = await open(restored);
-  for (const type of ["classic", "quorum"])
-    expect(await drain(reading, type), type).toEqual(texts.filter((_, at) => at % 5 !== 4));
-  await restored.stop();
-});
+it.for([{}, ...inLongRun({ AMQP_STREAM_PER_VHOST: "1" })])(
+  "a restore brings no discarded message back, with %j",
+  async (more) => {
+    const env = { AMQP_PROFILE: "rabbitmq", AMQP_VHOSTS: "shop", ...more };
+    const [saved, dataDir] = [join(temporaryFolder("backup"), "saved"), temporaryFolder("restored")];
+    const source = await bootGateway({ env });
+    const open = async ({ port }: BootedGateway) =>
+      channelOf(await login(port, { user: "a", password: "a", vhost: "shop" }));
+    const channel = await open(source);
+    const texts = Array.from({ length: 100 }, (_, index) => `${index}`);
+    const place = ["--vhost", "shop", "--data-dir", source.dataDir];
+    for (const type of ["classic", "quorum"]) {
+      await channel.assertQueue(type, { arguments: { "x-queue-type": type } });
+      for (const text of texts) await publish(channel, "", type, text);
+      const { out } = await run("queue", "peek", type, "--json", "-n", "100", ...place);
+      const sequences = [...out.matchAll(/"sequence": ?(\d+)/g)]
+        .map(([, each]) => each)
+        .filter((_, at) => at % 5 === 4);
+      expect(await run("queue", "discard", type, "--sequence", sequences.join(), ...place)).toMatchObject({ code: 0 });
+    }
+    // A classic queue stores its checkpoint in the background, and a count waits for that.
+    expect((await channel.checkQueue("classic")).messageCount).toBe(80);
+    expect(await run("backup", saved, "--data-dir", source.dataDir)).toMatchObject(DONE);
+    await source.stop();
+    expect(await run("restore", saved, "--data-dir", dataDir)).toMatchObject(DONE);
+    const restored = await bootGateway({ dataDir, env });
+    const reading = await open(restored);
+    for (const type of ["classic", "quorum"])
+      expect(await drain(reading, type), type).toEqual(texts.filter((_, at) => at % 5 !== 4));
+    await restored.stop();
+  },
+);
 
-it.each(["max_consumers: 1000", "max_file: 4GB, max_bytes_required: true"])(
+it.each(["max_file: 4GB, max_bytes_required: true", ...inLongRun("max_consumers: 1000")])(
   "restores into an account with %s",
   async (limit) => {
     const account = `accounts { A { jetstream { ${limit} }, users: [{ user: a, password: a }] } }`;

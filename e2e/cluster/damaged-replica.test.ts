@@ -6,7 +6,7 @@ import { checkNats } from "../../apps/gateway/src/nats/check.ts";
 import { drainMessages } from "../harness/amqplib/drain.ts";
 import { publish } from "../harness/amqplib/logins.ts";
 import { failToStart, type Gateway } from "../harness/gateways/gateway.ts";
-import { isLongRun } from "../harness/long-run.ts";
+import { inLongRun } from "../harness/long-run.ts";
 import type { ClusterServer } from "../harness/nats/cluster.ts";
 import { until } from "../harness/patience.ts";
 import { openGateway, startCluster } from "../harness/sites/cluster.ts";
@@ -78,12 +78,10 @@ const TENANT = { AMQP_VHOSTS: "shop", AMQP_STREAM_PER_VHOST: "1" };
 
 it.for([
   { kind: "the message stream", type: "quorum", vhost: "/", subject: "amqp.x" },
-  ...(isLongRun
-    ? [
-        { kind: "a tenant's stream", type: "classic", vhost: "shop", subject: "amqp-v.>" },
-        { kind: "a stream queue", type: "stream", vhost: "/", subject: "amqp-q.>" },
-      ]
-    : []),
+  ...inLongRun(
+    { kind: "a tenant's stream", type: "classic", vhost: "shop", subject: "amqp-v.>" },
+    { kind: "a stream queue", type: "stream", vhost: "/", subject: "amqp-q.>" },
+  ),
 ])("a running gateway pauses for a damaged replica of $kind, until its server is stopped", async (scene) => {
   const cluster = await startCluster();
   const meta = cluster.server(await until(async () => (await cluster.server("n1").metaLeader()) ?? false));

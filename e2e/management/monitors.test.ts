@@ -9,6 +9,7 @@ import { type BootedGateway, bootGateway } from "../harness/gateways/booted.ts";
 import { start } from "../harness/gateways/command.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { scrape } from "../harness/gateways/ops.ts";
+import { isLongRun } from "../harness/long-run.ts";
 import { type NatsServer, startNats } from "../harness/nats/server.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { connectTo } from "../harness/rhea/links.ts";
@@ -202,18 +203,19 @@ it("a delayed exchange counts its messages, also for a monitor without rights", 
   expect(await new Http(http.url, "monitor:secret").get("exchanges/%2F/later")).toMatchObject({ messages_delayed: 3 });
 });
 
-it("the count of delayed messages goes on beyond those that are searched", async () => {
-  await http.ask("PUT", "vhosts/deep", {});
-  const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest", vhost: "deep" }));
-  await declareDelayed(channel, "many");
-  for (let sent = 0; sent < 10_500; sent++)
-    channel.publish("many", "k", Buffer.alloc(0), { headers: { "x-delay": 3_600_000 } });
-  await channel.waitForConfirms();
-  expect(await http.get("exchanges/deep/many")).toMatchObject({
-    messages_delayed: 10_500,
-    messages_delayed_complete: false,
+if (isLongRun)
+  it("the count of delayed messages goes on beyond those that are searched", async () => {
+    await http.ask("PUT", "vhosts/deep", {});
+    const channel = await channelOf(await login(gateway.port, { user: "guest", password: "guest", vhost: "deep" }));
+    await declareDelayed(channel, "many");
+    for (let sent = 0; sent < 10_500; sent++)
+      channel.publish("many", "k", Buffer.alloc(0), { headers: { "x-delay": 3_600_000 } });
+    await channel.waitForConfirms();
+    expect(await http.get("exchanges/deep/many")).toMatchObject({
+      messages_delayed: 10_500,
+      messages_delayed_complete: false,
+    });
   });
-});
 
 it("user set --no-password creates a user whom no password logs in", async () => {
   expect(await start(["user", "set", "CN=app", "--no-password", "--nats-url", nats.url]).end).toMatchObject({

@@ -39,9 +39,9 @@ function openCopy(release: string, env: Record<string, string>, archive?: string
 
 /**
  * The gate opens every release on the embedded server. In the other places it opens only the oldest
- * release with Service Bus, and the latest one.
+ * release with Service Bus, which passes through the most migrations.
  */
-const IN_EACH_PLACE = isLongRun ? RELEASES : ["a595f2e", "2259e03e"];
+const IN_EACH_PLACE = isLongRun ? RELEASES : ["a595f2e"];
 
 function inEachPlace(releases: readonly string[]) {
   return Object.entries(PLACES).flatMap(([place, open]) =>

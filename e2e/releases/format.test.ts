@@ -12,6 +12,7 @@ import { channelOf, login } from "../harness/amqplib/logins.ts";
 import { bootGateway, refusalToBoot } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
+import { isLongRun } from "../harness/long-run.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { temporaryFolder } from "../harness/owned.ts";
@@ -185,24 +186,25 @@ it("migrates in an account whose storage is full for publishers", async () => {
   expect(await drain(await orders(gateway), "orders")).toHaveLength(count);
 });
 
-it("migrates on a disk that is full for publishers, and loses nothing on one without a free byte", async (context) => {
-  const dataDir = await smallDisk(context);
-  const filling = await bootGateway({ dataDir });
-  const count = await burst(await orders(filling), "orders", 600, 100_000);
-  expect(count).toBeLessThan(600);
-  const { streams } = await jetstreamManager(await connect({ servers: filling.natsUrl, reconnect: false }));
-  await streams.update("KV_amqp", { metadata: UNNUMBERED });
-  await filling.stop();
+if (isLongRun)
+  it("migrates on a disk that is full for publishers, and loses nothing on one without a free byte", async (context) => {
+    const dataDir = await smallDisk(context);
+    const filling = await bootGateway({ dataDir });
+    const count = await burst(await orders(filling), "orders", 600, 100_000);
+    expect(count).toBeLessThan(600);
+    const { streams } = await jetstreamManager(await connect({ servers: filling.natsUrl, reconnect: false }));
+    await streams.update("KV_amqp", { metadata: UNNUMBERED });
+    await filling.stop();
 
-  const filler = join(dataDir, "../filler");
-  spawnSync("dd", ["if=/dev/zero", `of=${filler}`, "bs=4096"]);
-  expect(await refusalToBoot({ dataDir })).toMatch(/no space left|disk is full/i);
-  rmSync(filler);
-  const gateway = await bootGateway({ dataDir });
-  expect(JSON.stringify(gateway.lines)).toContain(`now has format ${FORMAT}`);
-  expect(await drain(await orders(gateway), "orders")).toHaveLength(count);
-  await gateway.stop();
-});
+    const filler = join(dataDir, "../filler");
+    spawnSync("dd", ["if=/dev/zero", `of=${filler}`, "bs=4096"]);
+    expect(await refusalToBoot({ dataDir })).toMatch(/no space left|disk is full/i);
+    rmSync(filler);
+    const gateway = await bootGateway({ dataDir });
+    expect(JSON.stringify(gateway.lines)).toContain(`now has format ${FORMAT}`);
+    expect(await drain(await orders(gateway), "orders")).toHaveLength(count);
+    await gateway.stop();
+  });
 
 it("migrates each NATS account", async () => {
   const accounts = ["A", "B"].map((name) => `${name} { jetstream: enabled, users: [{ user: ${name}, password: p }] }`);

@@ -13,6 +13,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { Authority, missingOpenssl, type Pair } from "../harness/authority.ts";
 import { type BootedGateway, bootGateway, refusalToBoot } from "../harness/gateways/booted.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
+import { inLongRun } from "../harness/long-run.ts";
 import { ownTime } from "../harness/own-time.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE } from "../harness/patience.ts";
@@ -238,52 +239,52 @@ describe.skipIf(reason !== undefined)("a certificate that is renewed", () => {
   }
   const fingerprint = (file: string): string => new X509Certificate(readFileSync(file)).fingerprint256;
 
-  it.each([
-    ["one process", []],
-    ["two workers", ["--workers", "2"]],
-  ])("is shown on SIGHUP and when its files change, and connections go on: %s", async (_, args) => {
-    const [first, second, third] = [authority.issue("first"), authority.issue("second"), authority.issue("third")];
-    const served = {
-      cert: join(authority.folder, `served-${args.length}.pem`),
-      key: join(authority.folder, `served-${args.length}.key`),
-    };
-    const put = ({ cert, key }: Pair): void => {
-      copyFileSync(key, `${served.key}.new`);
-      renameSync(`${served.key}.new`, served.key);
-      copyFileSync(cert, `${served.cert}.new`);
-      renameSync(`${served.cert}.new`, served.cert);
-    };
-    put(first);
-    const gateway = await startGateway({ env: settingsOf(served), args });
-    const port = Number(gateway.tlsPort);
-    expect(await shownByAll(port)).toEqual([fingerprint(first.cert)]);
+  it.each([["one process", []], ...inLongRun(["two workers", ["--workers", "2"]])] as const)(
+    "is shown on SIGHUP and when its files change, and connections go on: %s",
+    async (_, args) => {
+      const [first, second, third] = [authority.issue("first"), authority.issue("second"), authority.issue("third")];
+      const served = {
+        cert: join(authority.folder, `served-${args.length}.pem`),
+        key: join(authority.folder, `served-${args.length}.key`),
+      };
+      const put = ({ cert, key }: Pair): void => {
+        copyFileSync(key, `${served.key}.new`);
+        renameSync(`${served.key}.new`, served.key);
+        copyFileSync(cert, `${served.cert}.new`);
+        renameSync(`${served.cert}.new`, served.cert);
+      };
+      put(first);
+      const gateway = await startGateway({ env: settingsOf(served), args });
+      const port = Number(gateway.tlsPort);
+      expect(await shownByAll(port)).toEqual([fingerprint(first.cert)]);
 
-    const connection = await amqplib.connect(`amqps://guest:guest@localhost:${port}`, {
-      ca: [readFileSync(authority.ca)],
-    });
-    const channel = await connection.createConfirmChannel();
-    const { queue } = await channel.assertQueue("", { exclusive: true });
+      const connection = await amqplib.connect(`amqps://guest:guest@localhost:${port}`, {
+        ca: [readFileSync(authority.ca)],
+      });
+      const channel = await connection.createConfirmChannel();
+      const { queue } = await channel.assertQueue("", { exclusive: true });
 
-    put(second);
-    process.kill(gateway.pid, "SIGHUP");
-    await expect.poll(() => shownByAll(port)).toEqual([fingerprint(second.cert)]);
+      put(second);
+      process.kill(gateway.pid, "SIGHUP");
+      await expect.poll(() => shownByAll(port)).toEqual([fingerprint(second.cert)]);
 
-    put(third);
-    await expect.poll(() => shownByAll(port)).toEqual([fingerprint(third.cert)]);
+      put(third);
+      await expect.poll(() => shownByAll(port)).toEqual([fingerprint(third.cert)]);
 
-    // What cannot be served is said, and the last good one stays.
-    writeFileSync(served.key, readFileSync(first.key));
-    const complains = (): boolean =>
-      gateway.lines.some(({ msg }) => /keeping the previous certificate: the key in .* does not match/.test(msg));
-    await expect.poll(complains).toBe(true);
-    expect(await shownByAll(port)).toEqual([fingerprint(third.cert)]);
+      // What cannot be served is said, and the last good one stays.
+      writeFileSync(served.key, readFileSync(first.key));
+      const complains = (): boolean =>
+        gateway.lines.some(({ msg }) => /keeping the previous certificate: the key in .* does not match/.test(msg));
+      await expect.poll(complains).toBe(true);
+      expect(await shownByAll(port)).toEqual([fingerprint(third.cert)]);
 
-    channel.sendToQueue(queue, Buffer.from("through all of it"));
-    await channel.waitForConfirms();
-    expect(await channel.get(queue, { noAck: true })).toMatchObject({ content: Buffer.from("through all of it") });
-    await connection.close();
-    await gateway.stop();
-  });
+      channel.sendToQueue(queue, Buffer.from("through all of it"));
+      await channel.waitForConfirms();
+      expect(await channel.get(queue, { noAck: true })).toMatchObject({ content: Buffer.from("through all of it") });
+      await connection.close();
+      await gateway.stop();
+    },
+  );
 });
 
 describe.skipIf(reason !== undefined)("a boot without a sound certificate is refused in one line", () => {

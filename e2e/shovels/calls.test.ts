@@ -9,13 +9,13 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import type { ConsumeMessage } from "amqplib";
 import { connect as connectMicro, type ServiceHandler } from "nats";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-
 import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
 import { bootGateway } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
 import { Http, managementUrl } from "../harness/gateways/http.ts";
 import { twoGateways } from "../harness/gateways/two-gateways.ts";
+import { isLongRun } from "../harness/long-run.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../harness/rhea/links.ts";
@@ -303,19 +303,20 @@ describe("an AMQP request", () => {
     await channel.unbindQueue("to-any", "amq.topic", "#");
   });
 
-  it("for an absent service among several outlasts the timeout, however many wait", async () => {
-    // NATS must report the service's absence within the timeout, also on a busy machine.
-    const [requests, timeoutMs] = [10_100, 5_000];
-    const channel = await open(1);
-    await define(http(), "tardy", toNats("to-tardy", "tardy.>", { "call-timeout": timeoutMs / 1_000 }));
-    for (let request = 0; request < requests; request++) channel.sendToQueue("to-tardy", Buffer.from(`${request}`));
-    const unsettled = async () => (await http().get("queues/%2F/to-tardy")).messages_unacknowledged;
-    await expect.poll(unsettled).toBeGreaterThan(10_000);
-    await sleep(timeoutMs);
-    const served = new Set<string>();
-    await startService("tardy.to-tardy", (_, message) => void (served.add(message.string()) && message.respond()));
-    await expect.poll(() => served.size).toBe(requests);
-  });
+  if (isLongRun)
+    it("for an absent service among several outlasts the timeout, however many wait", async () => {
+      // NATS must report the service's absence within the timeout, also on a busy machine.
+      const [requests, timeoutMs] = [10_100, 5_000];
+      const channel = await open(1);
+      await define(http(), "tardy", toNats("to-tardy", "tardy.>", { "call-timeout": timeoutMs / 1_000 }));
+      for (let request = 0; request < requests; request++) channel.sendToQueue("to-tardy", Buffer.from(`${request}`));
+      const unsettled = async () => (await http().get("queues/%2F/to-tardy")).messages_unacknowledged;
+      await expect.poll(unsettled).toBeGreaterThan(10_000);
+      await sleep(timeoutMs);
+      const served = new Set<string>();
+      await startService("tardy.to-tardy", (_, message) => void (served.add(message.string()) && message.respond()));
+      await expect.poll(() => served.size).toBe(requests);
+    });
 
   it("is rejected after the timeout, and never sent twice", async () => {
     const { channel, dead } = await withDeadLetters("to-slow");

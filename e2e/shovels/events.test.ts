@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bootGateway } from "../harness/gateways/booted.ts";
 import { runCommand } from "../harness/gateways/command.ts";
 import { twoGateways } from "../harness/gateways/two-gateways.ts";
+import { inLongRun } from "../harness/long-run.ts";
 import { until } from "../harness/patience.ts";
 import { numbered } from "../nats-apps/routes/site.ts";
 import { define, fromNats, stateOf, TRACE, toHeaders, toNats } from "./call-fixtures.ts";
@@ -109,33 +110,33 @@ describe("events from NATS", () => {
     expect(await warningOf("picky")()).toMatchObject({ remedy: "raise max_payload of NATS" });
   });
 
-  it.for([
-    ["many", 2_000, 0, 65_536],
-    ["large", 10, 2 ** 19, 128],
-  ] as const)("wait for a blocked destination in bounded memory (%s)", async ([name, step, bytes, kept]) => {
-    await define(http(), name, subjectToExchange(name, "missing"), "blocked");
-    const overflow = "too many events were waiting for the destination";
-    let sent = 0;
-    // The gateways share this process. One burst could stall it beyond the leader's lease, which ends the shovel's run
-    // with its events. The shovel's own report therefore decides whether more events are needed.
-    const fill = async () => {
-      const state = await stateOf(http(), name)();
-      if (state.last_error === overflow) return { ...state, warning: await warningOf(name)() };
-      if (state.pending > kept) return state;
-      for (let count = 0; count < step; count++) nats.publish(name, Buffer.alloc(bytes));
-      sent += step;
-      await nats.flush();
-      return state;
-    };
-    await expect.poll(fill).toMatchObject({
-      state: "blocked",
-      pending: kept,
-      failed: expect.toSatisfy((failed: number) => failed > 0 && failed <= sent - kept),
-      last_error: overflow,
-      warning: { remedy: expect.stringContaining("src-stream") },
-    });
-    await http().ask("DELETE", `parameters/shovel/%2F/${name}`);
-  });
+  it.for([["large", 10, 2 ** 19, 128], ...inLongRun(["many", 2_000, 0, 65_536])] as const)(
+    "wait for a blocked destination in bounded memory (%s)",
+    async ([name, step, bytes, kept]) => {
+      await define(http(), name, subjectToExchange(name, "missing"), "blocked");
+      const overflow = "too many events were waiting for the destination";
+      let sent = 0;
+      // The gateways share this process. One burst could stall it beyond the leader's lease, which ends the shovel's run
+      // with its events. The shovel's own report therefore decides whether more events are needed.
+      const fill = async () => {
+        const state = await stateOf(http(), name)();
+        if (state.last_error === overflow) return { ...state, warning: await warningOf(name)() };
+        if (state.pending > kept) return state;
+        for (let count = 0; count < step; count++) nats.publish(name, Buffer.alloc(bytes));
+        sent += step;
+        await nats.flush();
+        return state;
+      };
+      await expect.poll(fill).toMatchObject({
+        state: "blocked",
+        pending: kept,
+        failed: expect.toSatisfy((failed: number) => failed > 0 && failed <= sent - kept),
+        last_error: overflow,
+        warning: { remedy: expect.stringContaining("src-stream") },
+      });
+      await http().ask("DELETE", `parameters/shovel/%2F/${name}`);
+    },
+  );
 });
 
 describe("events to NATS", () => {

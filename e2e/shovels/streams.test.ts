@@ -4,6 +4,7 @@ import { connect } from "@nats-io/transport-node";
 import type { ConsumeMessage } from "amqplib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { pause } from "../harness/amqplib/session.ts";
+import { inLongRun } from "../harness/long-run.ts";
 import { NatsCluster } from "../harness/nats/cluster.ts";
 import { startNats } from "../harness/nats/server.ts";
 import { NatsTap } from "../harness/nats/tap.ts";
@@ -13,7 +14,7 @@ import { numbered } from "../nats-apps/routes/site.ts";
 import { define, fromNats, stateOf } from "./call-fixtures.ts";
 import { EVENTS, leaderAndOther, serve } from "./site.ts";
 
-describe.each([1, 3])("on %i NATS servers", (servers) => {
+describe.each([1, ...inLongRun(3)])("on %i NATS servers", (servers) => {
   let site: Awaited<ReturnType<typeof leaderAndOther>>;
   let cluster: NatsCluster | undefined;
   let client: ReturnType<typeof jetstream>;

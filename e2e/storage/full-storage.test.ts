@@ -15,6 +15,7 @@ import { expect, it, type TestContext } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
 import { freePort } from "../harness/free-ports.ts";
 import type { BootedGateway } from "../harness/gateways/booted.ts";
+import { inLongRun, isLongRun } from "../harness/long-run.ts";
 import { NatsTap } from "../harness/nats/tap.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
 import { connectTo, openSender, send } from "../harness/rhea/links.ts";
@@ -111,10 +112,11 @@ it("resets a namespace whose messages fill the embedded server's disk", async (c
   expect(await admin.getQueueRuntimeProperties("jobs")).toMatchObject({ totalMessageCount: 0 });
 });
 
-it("drains a backlog that fills the account, with default settings", async () => {
-  const { url } = await server(account("max_file: 8MB"));
-  await fillRestartAndDrain(() => gateway({ NATS_URL: url }), "max_file");
-});
+if (isLongRun)
+  it("drains a backlog that fills the account, with default settings", async () => {
+    const { url } = await server(account("max_file: 8MB"));
+    await fillRestartAndDrain(() => gateway({ NATS_URL: url }), "max_file");
+  });
 
 it("drains both streams at AMQP_STREAM_MAX_BYTES, on a server with max_file_store", async () => {
   const { url } = await server("jetstream { max_file_store: 10MB }");
@@ -275,7 +277,7 @@ it("keeps and drains Service Bus messages above a new limit", async () => {
   await sender.sendMessages(MESSAGE);
 });
 
-const FULL_STORES: Readonly<Record<string, (context: TestContext) => Promise<BootedGateway>>> = {
+const FULL_STORES = {
   account: async () => await gateway({ NATS_URL: (await server(account("max_file: 8MB"))).url }),
   disk: async (context) => await gateway({}, { dataDir: await smallDisk(context) }),
   stream: () => gateway({ AMQP_STREAM_MAX_BYTES: `${4 * MIB}` }),
@@ -288,10 +290,12 @@ const FULL_STORES: Readonly<Record<string, (context: TestContext) => Promise<Boo
     await nats.close();
     return await gateway({ NATS_URL: url });
   },
-};
+} satisfies Record<string, (context: TestContext) => Promise<BootedGateway>>;
 
-it.for(Object.entries(FULL_STORES))("expires Service Bus messages in a full %s", async ([store, boot], context) => {
-  const booted = await boot(context);
+const STORES = ["account", "stream", ...inLongRun("disk", "stream with max_bytes")] as const;
+
+it.for(STORES)("expires Service Bus messages in a full %s", async (store, context) => {
+  const booted = await FULL_STORES[store](context);
   const administration = new ServiceBusAdministrationClient(connectionString(booted.port));
   await administration.createQueue("unread", {
     deadLetteringOnMessageExpiration: true,

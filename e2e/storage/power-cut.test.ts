@@ -9,6 +9,7 @@ import rhea from "rhea";
 import { afterEach, expect, it } from "vitest";
 import { mountDisk, whyNoDisk } from "../harness/faults/power-cut.ts";
 import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
+import { inLongRun } from "../harness/long-run.ts";
 import { openNats } from "../harness/nats/client.ts";
 import { releaseAll } from "../harness/owned.ts";
 import { PATIENCE, until } from "../harness/patience.ts";
@@ -30,8 +31,10 @@ afterEach(releaseAll);
 
 it.for([
   { keeps: "every confirmed message by default", sync: undefined },
-  { keeps: "messages confirmed after the restart with AMQP_SYNC=interval", sync: "interval" },
-  { keeps: "every confirmed message with AMQP_SYNC=always", sync: "always" },
+  ...inLongRun(
+    { keeps: "messages confirmed after the restart with AMQP_SYNC=interval", sync: "interval" },
+    { keeps: "every confirmed message with AMQP_SYNC=always", sync: "always" },
+  ),
 ])("delivers $keeps", async ({ sync }, { skip }) => {
   expect(CUTS, "AMQP_POWER_CUTS").toBeGreaterThan(0);
   const reason = await whyNoDisk();

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
 import { login } from "../../harness/amqplib/logins.ts";
 import { type Gateway, startGateway } from "../../harness/gateways/gateway.ts";
-import { isLongRun } from "../../harness/long-run.ts";
+import { inLongRun, isLongRun } from "../../harness/long-run.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
@@ -106,8 +106,8 @@ async function killOneOfThree(): Promise<Fault> {
 it.each([
   ["gateways", killGateways],
   ["the NATS server", killNats],
-  ["the leaders of three NATS servers", killOneOfThree],
-])("every message is moved once while %s are killed", async (_, start) => {
+  ...inLongRun(["the leaders of three NATS servers", killOneOfThree]),
+] as const)("every message is moved once while %s are killed", async (_, start) => {
   const { env, kills, kill } = await start();
   const gateways = [await startGateway({ env }), await startGateway({ env })];
   const portOf = (place: number) => (): number => gateways[place]?.port ?? 0;

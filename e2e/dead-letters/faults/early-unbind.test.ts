@@ -2,6 +2,7 @@
 import type { ConfirmChannel, Message } from "amqplib";
 import { describe, expect, it } from "vitest";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { fill, openSite, type Site } from "../../harness/sites/distant.ts";
 
 const JOBS = 200;
@@ -43,7 +44,7 @@ async function declareOn(site: Site, options: object): Promise<void> {
   await channel.get("jobs");
 }
 
-describe.for([1, 2])("with %i gateways", (gateways) => {
+describe.for([2, ...inLongRun(1)])("with %i gateways", (gateways) => {
   it.for(Object.keys(DEATHS))("%s messages are dead-lettered before their route is removed", async (death) => {
     const site = await openSite({ profile: "rabbitmq", distanceMs: 0, gateways });
     const channel = await site.channel();

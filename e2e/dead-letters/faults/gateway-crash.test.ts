@@ -1,6 +1,7 @@
 // Dead letters, and single active and exclusive consumers, while gateways stop and die: two of them on one nats-server.
 import type { ConfirmChannel } from "amqplib";
 import { afterAll, afterEach, beforeEach, expect, it } from "vitest";
+import { isLongRun } from "../../harness/long-run.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { until } from "../../harness/patience.ts";
 import { Fleet, quiet, Taker } from "../../harness/sites/fleet.ts";
@@ -46,19 +47,20 @@ it("every expired message arrives once, though the gateway that expires them is 
   expect(taker.texts.length).toBe(count);
 });
 
-it("a queue that expires at once does not keep another one's messages", async () => {
-  const channel = await fleet.confirms(0);
-  await channel.assertQueue("due");
-  const policy = { "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "due" };
-  await channel.assertQueue("many", { arguments: { "x-message-ttl": 5_000 } });
-  await channel.assertQueue("few", { arguments: policy });
-  for (let n = 0; n < 50_000; n++) channel.sendToQueue("many", Buffer.from("x"));
-  await channel.waitForConfirms();
-  await until(async () => (await channel.checkQueue("many")).messageCount < 50_000);
-  channel.sendToQueue("few", Buffer.from("y"), { expiration: "100" });
-  await until(async () => (await channel.checkQueue("due")).messageCount === 1);
-  await until(async () => (await channel.checkQueue("many")).messageCount === 0);
-});
+if (isLongRun)
+  it("a queue that expires at once does not keep another one's messages", async () => {
+    const channel = await fleet.confirms(0);
+    await channel.assertQueue("due");
+    const policy = { "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "due" };
+    await channel.assertQueue("many", { arguments: { "x-message-ttl": 5_000 } });
+    await channel.assertQueue("few", { arguments: policy });
+    for (let n = 0; n < 50_000; n++) channel.sendToQueue("many", Buffer.from("x"));
+    await channel.waitForConfirms();
+    await until(async () => (await channel.checkQueue("many")).messageCount < 50_000);
+    channel.sendToQueue("few", Buffer.from("y"), { expiration: "100" });
+    await until(async () => (await channel.checkQueue("due")).messageCount === 1);
+    await until(async () => (await channel.checkQueue("many")).messageCount === 0);
+  });
 
 it.each([
   ["a single active consumer", "leads", { "x-single-active-consumer": true }, false, 0],

@@ -5,6 +5,7 @@ import { connect } from "@nats-io/transport-node";
 import { expect, it, onTestFinished } from "vitest";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { bootGateway } from "../../harness/gateways/booted.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { burst, channelOn, consume, GUEST, MIB } from "../../harness/sites/site.ts";
 
 const LETTERS = 300;
@@ -26,34 +27,35 @@ it("a deletion with if-empty is refused while dead letters wait for a target", a
   await expect.poll(() => channel.checkQueue("dead")).toMatchObject({ messageCount: LETTERS });
 });
 
-it.for(["hip", "rabbitmq"].flatMap((profile) => ["autoDelete", "exclusive"].map((kind) => [kind, profile] as const)))(
-  "an %s queue stays until full storage has room for its dead letters (%s)",
-  async ([kind, AMQP_PROFILE]) => {
-    const gateway = await bootGateway({ env: { AMQP_PROFILE, AMQP_STREAM_MAX_BYTES: `${16 * MIB}` } });
-    const worker = await login(gateway.port, GUEST);
-    const [channel, observer] = [await channelOf(worker), await channelOn(gateway)];
-    for (const queue of ["ballast", "dead"]) await observer.assertQueue(queue);
-    await observer.assertExchange("ballast", "fanout");
-    await observer.bindQueue("ballast", "ballast", "");
-    await channel.assertQueue("work", { ...TO_DEAD, [kind]: true });
-    expect(await burst(channel, "work", LETTERS, LETTER_BYTES)).toBe(LETTERS);
-    // Unlike an AMQP client, a NATS publisher also fills the room that is kept for dead letters.
-    const nats = await connect({ servers: gateway.natsUrl });
-    onTestFinished(() => nats.close());
-    const fill = async (): Promise<void> => {
-      for (;;) await jetstream(nats).publish("amqp.ballast", Buffer.alloc(5 * LETTER_BYTES));
-    };
-    await expect(fill()).rejects.toThrow("maximum bytes exceeded");
+it.for([
+  ["autoDelete", "hip"],
+  ["exclusive", "rabbitmq"],
+  ...inLongRun(["autoDelete", "rabbitmq"], ["exclusive", "hip"]),
+] as const)("an %s queue stays until full storage has room for its dead letters (%s)", async ([kind, AMQP_PROFILE]) => {
+  const gateway = await bootGateway({ env: { AMQP_PROFILE, AMQP_STREAM_MAX_BYTES: `${16 * MIB}` } });
+  const worker = await login(gateway.port, GUEST);
+  const [channel, observer] = [await channelOf(worker), await channelOn(gateway)];
+  for (const queue of ["ballast", "dead"]) await observer.assertQueue(queue);
+  await observer.assertExchange("ballast", "fanout");
+  await observer.bindQueue("ballast", "ballast", "");
+  await channel.assertQueue("work", { ...TO_DEAD, [kind]: true });
+  expect(await burst(channel, "work", LETTERS, LETTER_BYTES)).toBe(LETTERS);
+  // Unlike an AMQP client, a NATS publisher also fills the room that is kept for dead letters.
+  const nats = await connect({ servers: gateway.natsUrl });
+  onTestFinished(() => nats.close());
+  const fill = async (): Promise<void> => {
+    for (;;) await jetstream(nats).publish("amqp.ballast", Buffer.alloc(5 * LETTER_BYTES));
+  };
+  await expect(fill()).rejects.toThrow("maximum bytes exceeded");
 
-    let received = 0;
-    await channel.consume("work", () => received++);
-    await expect.poll(() => received).toBe(LETTERS);
-    channel.nackAll(false);
-    await channel.close();
-    await worker.close();
-    await sleep(FULL_STORAGE_MS);
-    expect((await observer.checkQueue("dead")).messageCount).toBeLessThan(LETTERS);
-    await observer.purgeQueue("ballast");
-    await expect.poll(() => observer.checkQueue("dead")).toMatchObject({ messageCount: LETTERS });
-  },
-);
+  let received = 0;
+  await channel.consume("work", () => received++);
+  await expect.poll(() => received).toBe(LETTERS);
+  channel.nackAll(false);
+  await channel.close();
+  await worker.close();
+  await sleep(FULL_STORAGE_MS);
+  expect((await observer.checkQueue("dead")).messageCount).toBeLessThan(LETTERS);
+  await observer.purgeQueue("ballast");
+  await expect.poll(() => observer.checkQueue("dead")).toMatchObject({ messageCount: LETTERS });
+});

@@ -101,16 +101,19 @@ export class NatsTap {
     let pending = "";
     near.setEncoding("latin1").on("data", (chunk: string) => {
       pending += chunk;
+      // One write for all commands of the chunk.
+      far.cork();
       for (let end = pending.indexOf("\r\n"); end >= 0; end = pending.indexOf("\r\n")) {
         const [verb = "", subject = "", ...rest] = pending.slice(0, end).split(" ");
         const isPublish = verb.endsWith("PUB");
         const reply = rest.length > (verb === "HPUB" ? 2 : 1) ? (rest[0] ?? "") : "";
         const length = end + 2 + (isPublish ? Number(rest.at(-1)) + 2 : 0);
-        if (pending.length < length) return;
+        if (pending.length < length) break;
         if (isPublish) this.#publish(far, { subject, reply, command: pending.slice(0, length) });
         else far.write(pending.slice(0, length), "latin1");
         pending = pending.slice(length);
       }
+      far.uncork();
     });
   }
 

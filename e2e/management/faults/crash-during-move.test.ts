@@ -5,7 +5,7 @@ import { afterEach, expect, it } from "vitest";
 import { start } from "../../harness/gateways/command.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
-import { isLongRun } from "../../harness/long-run.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { connectionString } from "../../harness/servicebus/entity-file.ts";
@@ -20,9 +20,13 @@ afterEach(releaseAll);
 it.each([
   { kind: "an AMQP queue", path: "queues/%2F", flags: [], depth: "messages", servers: 1 },
   { kind: "a Service Bus queue", path: "servicebus", flags: ["--servicebus"], depth: "active", servers: 1 },
-  ...(isLongRun
-    ? [{ kind: "an AMQP queue on three servers", path: "queues/%2F", flags: [], depth: "messages", servers: 3 }]
-    : []),
+  ...inLongRun({
+    kind: "an AMQP queue on three servers",
+    path: "queues/%2F",
+    flags: [],
+    depth: "messages",
+    servers: 3,
+  }),
 ])("neither loses nor repeats a message of $kind", async ({ path, flags, depth, servers }) => {
   const env =
     servers === 1

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { drain } from "../../harness/amqplib/drain.ts";
 import { channelOf, login } from "../../harness/amqplib/logins.ts";
 import { freePort } from "../../harness/free-ports.ts";
+import { isLongRun } from "../../harness/long-run.ts";
 import { NatsCluster } from "../../harness/nats/cluster.ts";
 import { documented } from "../../harness/nats/documented.ts";
 import { app, DocumentedNats } from "../../harness/nats/documented-nats.ts";
@@ -94,11 +95,13 @@ async function writeEverywhere(port: number, user: ScenarioLogin, vhost?: string
 
 const SITES: Record<string, () => Promise<Record<string, string>>> = {
   "one server": async () => ({ NATS_URL: (await server("")).url }),
-  "three servers": async () => {
-    const cluster = await NatsCluster.start();
-    onTestFinished(() => cluster.stop());
-    return { NATS_URL: cluster.servers[0]?.url ?? "", AMQP_STREAM_REPLICAS: "3" };
-  },
+  ...(isLongRun && {
+    "three servers": async () => {
+      const cluster = await NatsCluster.start();
+      onTestFinished(() => cluster.stop());
+      return { NATS_URL: cluster.servers[0]?.url ?? "", AMQP_STREAM_REPLICAS: "3" };
+    },
+  }),
   "a domain behind a leaf node": async () => {
     const { env, stop } = await startBehindLeaf();
     onTestFinished(stop);

@@ -11,6 +11,7 @@ import { publish } from "../../harness/amqplib/priorities.ts";
 import { type BootedGateway, type BootOptions, bootGateway } from "../../harness/gateways/booted.ts";
 import { start } from "../../harness/gateways/command.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { openNats } from "../../harness/nats/client.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
@@ -86,9 +87,11 @@ const KINDS = {
 
 describe.each([
   ["/", PROFILE],
-  ["shop", { ...PROFILE, AMQP_VHOSTS: "shop" }],
-  ["own", { ...PROFILE, AMQP_VHOSTS: "own", AMQP_STREAM_PER_VHOST: "1" }],
   ["/", { AMQP_PROFILE: "hip" }],
+  ...inLongRun(
+    ["shop", { ...PROFILE, AMQP_VHOSTS: "shop" }],
+    ["own", { ...PROFILE, AMQP_VHOSTS: "own", AMQP_STREAM_PER_VHOST: "1" }],
+  ),
 ] as const)("in %s with %j", (vhost, env) => {
   const kinds = Object.entries(KINDS).filter(([name]) => env.AMQP_PROFILE !== "hip" || name === "non-durable");
 
@@ -264,7 +267,7 @@ it("a purge survives the loss of the consumer", async () => {
   expect(await remaining(await (await site.gateway()).channel(), "q")).toBe("held!");
 });
 
-it.for(["runs", "has stopped"])("a backup has the checkpoints while the gateway %s", async (state) => {
+it.for(["runs", ...inLongRun("has stopped")])("a backup has the checkpoints while the gateway %s", async (state) => {
   const folder = temporaryFolder("checkpoints");
   const [source, archive, target] = [join(folder, "source"), join(folder, "archive"), join(folder, "target")];
   const open = async (dataDir: string) => {
@@ -332,9 +335,11 @@ describe("stored queues convert", () => {
 
   it.for([
     ["to the reader", REPLICATED, {}, [false], []],
-    ["from consumers in memory", CONSUMERS, {}, [true], []],
     ["back to consumers in memory", {}, CONSUMERS, [], [true]],
-    ["back to replicated consumers", {}, REPLICATED, [], [false]],
+    ...inLongRun(
+      ["from consumers in memory", CONSUMERS, {}, [true], []],
+      ["back to replicated consumers", {}, REPLICATED, [], [false]],
+    ),
   ] as const)("%s in a rolling restart, while a client consumes", async ([, before, after, from, to]) => {
     const site = await startSite();
     const first = await site.gateway(before);

@@ -10,6 +10,7 @@ import { startProxy } from "../../harness/faults/proxy.ts";
 import { type BootOptions, bootGateway } from "../../harness/gateways/booted.ts";
 import { start } from "../../harness/gateways/command.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { releaseAll, temporaryFolder } from "../../harness/owned.ts";
 
@@ -85,7 +86,7 @@ it("after a restart, the messages that were settled behind 12,000 held ones coun
   expect((await channel.purgeQueue("rejects")).messageCount).toBe(12_001);
 });
 
-it.for([500, 1_100])(
+it.for([1_100, ...inLongRun(500)])(
   "the repeats of a restored quorum queue push out no held message under a limit of %i",
   async (limit) => {
     const [source, archive, target] = ["source", "archive", "target"].map((name) =>

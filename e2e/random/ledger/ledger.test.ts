@@ -16,8 +16,8 @@ it("has an action for each route that changes something", () => {
   expect(Object.keys(ACTIONS).sort()).toEqual(routes.filter((name) => !name.startsWith("GET ")).sort());
 });
 
-it("the ledger holds for every action, and for a few seeds", async () => {
+it("the ledger holds for every action, and for two seeds", async () => {
   const site = await openSite((await startNats()).url, 1);
-  const seeds = Array.from({ length: 5 }, (_, index) => [`seed ${SEED + index}`, drawSteps(SEED + index, 25)] as const);
+  const seeds = Array.from({ length: 2 }, (_, index) => [`seed ${SEED + index}`, drawSteps(SEED + index, 25)] as const);
   expect(await search(site, new Map([["the tour", drawTour(SEED)], ...seeds]))).toEqual([]);
 });

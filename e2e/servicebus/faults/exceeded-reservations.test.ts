@@ -3,6 +3,7 @@
 import type { ServiceBusClient } from "@azure/service-bus";
 import { expect, it, onTestFinished } from "vitest";
 import { runCommand } from "../../harness/gateways/command.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { fillBySending, LIMIT_BYTES, storedBytes, storeUnpaid } from "../../harness/servicebus/full-storage.ts";
 import { connect, connectionString, type QueueEntry, startNamespace } from "../../harness/servicebus/namespace.ts";
 
@@ -58,7 +59,7 @@ it("results fit after forwarded dead letters have become messages", async () => 
   expect(await storedBytes(gateway)).toBeLessThan(LIMIT_BYTES);
 });
 
-it.for([1, 25])("results fit beside a backlog in %i queues that has reserved nothing", async (length) => {
+it.for([1, ...inLongRun(25)])("results fit beside a backlog in %i queues that has reserved nothing", async (length) => {
   const queues = Array.from({ length }, (_, index) => `jobs${index}`);
   const { gateway, client } = await start(queues.map((Name) => ({ Name })));
   for (const queue of queues) await storeUnpaid(gateway, 1_000 / length, queue);

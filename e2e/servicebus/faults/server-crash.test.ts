@@ -4,6 +4,7 @@ import type { ServiceBusReceivedMessage } from "@azure/service-bus";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateways/gateway.ts";
+import { isLongRun } from "../../harness/long-run.ts";
 import { type ClusterServer, NatsCluster } from "../../harness/nats/cluster.ts";
 import { releaseAll } from "../../harness/owned.ts";
 import { PATIENCE, until } from "../../harness/patience.ts";
@@ -136,22 +137,23 @@ it("a session stays in order when its messages are lost with a server on their w
   await victim.start();
 });
 
-it("two gateways dead-letter each expired message once, also when the stream's leader is killed", async () => {
-  const urls = cluster.servers.map(({ url }) => url);
-  const [one, other] = [await openBusGateway(urls), await openBusGateway(urls.toReversed())];
-  await one.administration.create("queue", "unread", { DeadLetteringOnMessageExpiration: "true" });
-  const client = connect(other.connection, { retryOptions: { maxRetries: 10, retryDelayInMs: 500 } });
-  const bodies = Array.from({ length: COUNT }, (_, body) => body);
-  await client.createSender("unread").sendMessages(bodies.map((body) => ({ body, timeToLive: 1 })));
-  const counts = (): Promise<number[]> =>
-    one.administration.counts("unread").then(({ active, deadLetter }) => [active, deadLetter]);
-  const { leader } = await cluster.stream(STREAM);
-  const server = cluster.servers.find(({ name }) => name === leader);
-  await until(async () => (await counts())[1] !== 0);
-  await server?.kill();
-  await expect.poll(counts).toEqual([0, COUNT]);
-  await server?.start();
-  const letters = await client.createReceiver("unread", { subQueueType: "deadLetter" }).peekMessages(COUNT + 1);
-  expect(letters.map(({ body }) => body as number).toSorted((a, b) => a - b)).toEqual(bodies);
-  await client.close();
-});
+if (isLongRun)
+  it("two gateways dead-letter each expired message once, also when the stream's leader is killed", async () => {
+    const urls = cluster.servers.map(({ url }) => url);
+    const [one, other] = [await openBusGateway(urls), await openBusGateway(urls.toReversed())];
+    await one.administration.create("queue", "unread", { DeadLetteringOnMessageExpiration: "true" });
+    const client = connect(other.connection, { retryOptions: { maxRetries: 10, retryDelayInMs: 500 } });
+    const bodies = Array.from({ length: COUNT }, (_, body) => body);
+    await client.createSender("unread").sendMessages(bodies.map((body) => ({ body, timeToLive: 1 })));
+    const counts = (): Promise<number[]> =>
+      one.administration.counts("unread").then(({ active, deadLetter }) => [active, deadLetter]);
+    const { leader } = await cluster.stream(STREAM);
+    const server = cluster.servers.find(({ name }) => name === leader);
+    await until(async () => (await counts())[1] !== 0);
+    await server?.kill();
+    await expect.poll(counts).toEqual([0, COUNT]);
+    await server?.start();
+    const letters = await client.createReceiver("unread", { subQueueType: "deadLetter" }).peekMessages(COUNT + 1);
+    expect(letters.map(({ body }) => body as number).toSorted((a, b) => a - b)).toEqual(bodies);
+    await client.close();
+  });

@@ -9,6 +9,7 @@ import { closing, login } from "../../harness/amqplib/logins.ts";
 import { openChannel, startStage } from "../../harness/faults/stage.ts";
 import { bootGateway } from "../../harness/gateways/booted.ts";
 import { startGateway } from "../../harness/gateways/gateway.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { openNats } from "../../harness/nats/client.ts";
 import { startNats } from "../../harness/nats/server.ts";
 import { NatsTap } from "../../harness/nats/tap.ts";
@@ -26,55 +27,56 @@ async function publish(channel: ConfirmChannel, exchange: string, key: string, t
   await channel.waitForConfirms();
 }
 
-it.for([
-  { vhost: "shop", dies: false },
-  { vhost: "%2F", dies: false },
-  { vhost: "shop", dies: true },
-])("a bind during a compaction's purge keeps the held message: %o", async ({ vhost, dies }) => {
-  const nats = await startNats();
-  const tap = await NatsTap.start(nats.port);
-  const compacting = await startGateway(on(tap.url));
-  const acks = await NatsTap.start(nats.port);
-  // In this process, its work would hold up the other gateway's tap until that one loses its lease and its lead.
-  const serving = await startGateway(on(acks.url));
-  const open = () => openChannel(`${serving.url}/${vhost}`);
-  const [channel, holder] = [await open(), await open()];
-  for (const queue of ["work", "other"]) await channel.assertQueue(queue);
-  await channel.bindQueue("other", "amq.fanout", "");
-  await publish(channel, "", "work", ["held"]);
-  await holder.prefetch(1);
-  await new Promise((resolve) => holder.consume("work", resolve));
-  await publish(channel, "amq.fanout", "", Array(12_000).fill("unwanted"));
-  await publish(channel, "", "work", Array(5).fill("later"));
-  tap.hold(/STREAM\.PURGE/, "fanout");
-  await channel.deleteQueue("other");
-  await until(() => tap.heldCount > 0);
-  if (dies) await compacting.kill("SIGKILL");
+it.for([{ vhost: "shop", dies: false }, { vhost: "shop", dies: true }, ...inLongRun({ vhost: "%2F", dies: false })])(
+  "a bind during a compaction's purge keeps the held message: %o",
+  async ({ vhost, dies }) => {
+    const nats = await startNats();
+    const tap = await NatsTap.start(nats.port);
+    const compacting = await startGateway(on(tap.url));
+    const acks = await NatsTap.start(nats.port);
+    // In this process, its work would hold up the other gateway's tap until that one loses its lease and its lead.
+    const serving = await startGateway(on(acks.url));
+    const open = () => openChannel(`${serving.url}/${vhost}`);
+    const [channel, holder] = [await open(), await open()];
+    for (const queue of ["work", "other"]) await channel.assertQueue(queue);
+    await channel.bindQueue("other", "amq.fanout", "");
+    await publish(channel, "", "work", ["held"]);
+    await holder.prefetch(1);
+    await new Promise((resolve) => holder.consume("work", resolve));
+    await publish(channel, "amq.fanout", "", Array(12_000).fill("unwanted"));
+    await publish(channel, "", "work", Array(5).fill("later"));
+    tap.hold(/STREAM\.PURGE/, "fanout");
+    await channel.deleteQueue("other");
+    await until(() => tap.heldCount > 0);
+    if (dies) await compacting.kill("SIGKILL");
 
-  // The loss needs a purged message that is delivered and not yet acknowledged.
-  acks.hold(/^\$JS\.ACK/, "+ACK");
-  let delivered = 0;
-  const consuming = channel.bindQueue("work", "amq.fanout", "").then(() => channel.consume("work", () => delivered++));
-  if (dies) await consuming;
-  await sleep(1_500);
-  tap.release();
-  await sleep(500);
-  acks.release();
-  await consuming;
-  await until(() => delivered === 5);
-  channel.ackAll();
-  // The trim removes a message that the consumer has lost.
-  await sleep(6_000);
-  await serving.stop();
+    // The loss needs a purged message that is delivered and not yet acknowledged.
+    acks.hold(/^\$JS\.ACK/, "+ACK");
+    let delivered = 0;
+    const consuming = channel
+      .bindQueue("work", "amq.fanout", "")
+      .then(() => channel.consume("work", () => delivered++));
+    if (dies) await consuming;
+    await sleep(1_500);
+    tap.release();
+    await sleep(500);
+    acks.release();
+    await consuming;
+    await until(() => delivered === 5);
+    channel.ackAll();
+    // The trim removes a message that the consumer has lost.
+    await sleep(6_000);
+    await serving.stop();
 
-  const last = dies ? await start(nats.url) : compacting;
-  const reader = await openChannel(`${last.url}/${vhost}`);
-  const texts: string[] = [];
-  for (let message = await reader.get("work"); message; message = await reader.get("work"))
-    texts.push(`${message.content}`);
-  expect(texts).toEqual(["held"]);
-  await last.stop();
-});
+    const last = dies ? await start(nats.url) : compacting;
+    const reader = await openChannel(`${last.url}/${vhost}`);
+    const texts: string[] = [];
+    for (let message = await reader.get("work"); message; message = await reader.get("work"))
+      texts.push(`${message.content}`);
+    expect(texts).toEqual(["held"]);
+    await last.stop();
+  },
+);
 
 it("a recorded purge is repeated, but not on newer messages that have reused its sequences", async () => {
   const nats = await startNats();
@@ -157,7 +159,7 @@ it.for([{ durable: true }, { durable: false }, { exclusive: true }])(
   },
 );
 
-it.for(["%2F", "shop"])(
+it.for(["shop", ...inLongRun("%2F")])(
   "a dead leader's update between the next one's read and update loses no message: %s",
   async (vhost) => {
     const nats = await startNats();

@@ -3,6 +3,7 @@ import { headers } from "@nats-io/nats-core";
 import { afterAll, expect, it } from "vitest";
 import { startGateway } from "../../harness/gateways/gateway.ts";
 import { Http, managementUrl } from "../../harness/gateways/http.ts";
+import { inLongRun } from "../../harness/long-run.ts";
 import { outliveMarkers, rollBlock } from "../../harness/nats/aged-bucket.ts";
 import { type NatsClient, openNats } from "../../harness/nats/client.ts";
 import { startNats } from "../../harness/nats/server.ts";
@@ -30,7 +31,7 @@ async function toFormat4({ nats, stream, manager }: NatsClient) {
   await manager.streams.purge("KV_amqp", { filter: "$KV.amqp.manifest" });
 }
 
-it.for(["before a sweep", "after a sweep", "after an upgrade"])(
+it.for(["after a sweep", "after an upgrade", ...inLongRun("before a sweep")])(
   "nothing deleted returns in a crash %s",
   async (when) => {
     const nats = await startNats();

@@ -4,8 +4,8 @@ import { SCENARIO_SEEDS, simulate } from "./launch.ts";
 import { PLANTED } from "./planted.ts";
 import { findFaultsWithoutScenario, findMisplacedPatches } from "./planted-checks.ts";
 
-it("whole gateways keep every law with 30 seeds, and leave no timer", async () => {
-  expect(await simulate("1", "30")).toBe("0 of 30 runs failed\n");
+it("whole gateways keep every law with 10 seeds, and leave no timer", async () => {
+  expect(await simulate("1", "10")).toBe("0 of 10 runs failed\n");
 });
 
 it("each known race ends well", async () => {

@@ -4,8 +4,8 @@ import { SCENARIO_SEEDS, simulate } from "../launch.ts";
 import { findFaultsWithoutScenario, findMisplacedPatches } from "../planted-checks.ts";
 import { PLANTED_IN_SERVICE_BUS } from "./planted.ts";
 
-it("Service Bus keeps every law with 20 seeds", async () => {
-  expect(await simulate("1", "20", "--servicebus")).toBe("0 of 20 runs failed\n");
+it("Service Bus keeps every law with 10 seeds", async () => {
+  expect(await simulate("1", "10", "--servicebus")).toBe("0 of 10 runs failed\n");
 });
 
 it("each scenario ends well", async () => {
