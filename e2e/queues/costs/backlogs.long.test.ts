@@ -42,6 +42,8 @@ async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES,
       else channelOf(0).sendToQueue(`q${index}`, body);
     }
     for (let count = 0; count < ballast; count++) channelOf(0).sendToQueue("ballast", Buffer.alloc(16));
+    // amqplib takes longer for each confirm the more are outstanding.
+    if (queues + ballast >= 1_000) await channelOf(0).waitForConfirms();
   }
   await channelOf(0).waitForConfirms();
   return {
