@@ -24,7 +24,7 @@ export interface Credentials {
 }
 
 /** An internal error is no refusal: the client has got past the door, and has met a bug behind it. */
-const succeeds = (attempt: Promise<unknown>): Promise<boolean> =>
+export const succeeds = (attempt: Promise<unknown>): Promise<boolean> =>
   attempt.then(
     () => true,
     (error: unknown) => {

@@ -21,6 +21,7 @@ import { until } from "../../harness/patience.ts";
 import { connectTo, openReceiver, openSender, send } from "../../harness/rhea/links.ts";
 import { openManagement } from "../../harness/rhea/management-links.ts";
 import { AmqpSocket } from "../../harness/socket.ts";
+import { succeeds } from "../door-probes.ts";
 
 const KEYS = generateKeyPairSync("rsa", { modulusLength: 2048 });
 const JSON_TYPE = { "content-type": "application/json" };
@@ -49,12 +50,6 @@ async function startIssuer(tls?: { cert: Buffer; key: Buffer }): Promise<string>
   const url = `${tls === undefined ? "http://127.0.0.1" : "https://localhost"}:${(server.address() as AddressInfo).port}`;
   return url;
 }
-
-const succeeds = (attempt: Promise<unknown>): Promise<boolean> =>
-  attempt.then(
-    () => true,
-    () => false,
-  );
 
 describe.each(isLongRun ? ["the gateway", "RabbitMQ"] : ["the gateway"])("%s", (broker) => {
   let authority: Authority;
