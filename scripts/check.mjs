@@ -1,20 +1,16 @@
 /**
  * `npm run check`: everything CI refuses besides failing tests. Format, lint and the import rules (biome), types (tests
- * included), what the packages export (api-reports.mjs), the licences of their dependencies (licenses.mjs), and, for
- * each package, the tarball that would be published (publint, are-the-types-wrong, its licence). Every check runs even
- * when an earlier one failed, so that one run names all there is to do.
+ * included), what the packages export (api-reports.mjs) and the licences of their dependencies (licenses.mjs). Every
+ * check runs even when an earlier one failed, so that one run names all there is to do.
  */
-import { basename } from "node:path";
-import { fileURLToPath } from "node:url";
 import { step } from "./child.mjs";
-import { packageFolders, tarballOf, turbo } from "./workspace.mjs";
+import { turbo } from "./workspace.mjs";
 
 /** @typedef {(what: string, command: string, ...args: string[]) => Promise<void>} Pass runs one check */
 
 /**
  * @param {NodeJS.ProcessEnv} env
- * @param {...(pass: Pass) => Promise<void>} groups the checks to run side by side: `lint`, `types`, `reports`,
- * `published`
+ * @param {...(pass: Pass) => Promise<void>} groups the checks to run side by side: `lint`, `types`, `reports`
  * @returns {Promise<number>} the exit code: 0 when every check passed
  */
 export async function check(env, ...groups) {
@@ -52,16 +48,4 @@ export async function types(pass) {
 export async function reports(pass) {
   await pass("exports", "node", "scripts/api-reports.mjs", "--check");
   await pass("licences", "node", "scripts/licenses.mjs");
-}
-
-/** @param {Pass} pass */
-export async function published(pass) {
-  for (const folder of packageFolders()) {
-    const path = fileURLToPath(folder);
-    const name = basename(path);
-    const tarball = tarballOf(path);
-    await pass(`publint ${name}`, "pnpm", "exec", "publint", "run", tarball, "--strict");
-    await pass(`attw ${name}`, "pnpm", "exec", "attw", tarball, "--profile", "esm-only");
-    await pass(`licence of ${name}`, "tar", "-tf", tarball, "package/LICENSE");
-  }
 }

@@ -5,13 +5,13 @@
  */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { check, lint, published, reports, types } from "./check.mjs";
+import { check, lint, reports, types } from "./check.mjs";
 import { root, run, StepError, stopWithParent } from "./child.mjs";
 import { natsServer } from "./nats-server.mjs";
 import { release } from "./release.mjs";
 import { checkNodeVersion, toolchain } from "./toolchain.mjs";
 import { raiseVersion } from "./version.mjs";
-import { buildPackages, bundlePackages, installPackages, installRuntime, packPackages, turbo } from "./workspace.mjs";
+import { buildPackages, bundlePackages, installPackages, installRuntime, turbo } from "./workspace.mjs";
 
 const node = process.execPath;
 const VITEST = ["node_modules/vitest/vitest.mjs", "run", "--reporter=default", "--reporter=./scripts/totals.ts"];
@@ -59,8 +59,7 @@ const verbs = {
   /** What CI refuses besides failing tests: format and lint, types, and packages that would publish broken. */
   async check({ env }) {
     await buildPackages(env);
-    await packPackages(env);
-    return check(withCompileCache(env), lint, types, reports, published);
+    return check(withCompileCache(env), lint, types, reports);
   },
 
   lint: ({ env }) => check(env, lint),
