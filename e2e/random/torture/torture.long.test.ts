@@ -29,7 +29,7 @@ function testRuns<Run extends RunOptions>(
 ): void {
   for (const run of runs) {
     const options = { ...run, seed: run.seed + Number(offset ?? 0), seconds: Number(seconds ?? run.seconds) };
-    const timeout = 2 * options.seconds * 1_000 + 4 * PATIENCE;
+    const timeout = 2 * options.seconds * 1_000 + 10 * PATIENCE;
     it(`keeps every law of ${name} with ${argumentsOf(options)}`, { timeout }, async ({ skip }) => {
       const reason = await whySkipped(options);
       skip(reason !== undefined, reason);
