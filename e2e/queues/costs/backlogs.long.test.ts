@@ -46,9 +46,12 @@ async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES,
     if (queues + ballast >= 1_000) await channelOf(0).waitForConfirms();
   }
   await channelOf(0).waitForConfirms();
+  /** The queue of each delivery. */
+  const turns: number[] = [];
   return {
     indexes,
     tap,
+    turns,
     /** Counts one queue after another on a new gateway. Resolves to the bytes read for each byte of all bodies. */
     async countAfterRestart() {
       for (const each of started) await each.stop();
@@ -65,6 +68,7 @@ async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES,
       const start = (index: number, place: number) =>
         channelOf(index).consume(`q${index}`, (message) => {
           if (message === null) return;
+          turns.push(index);
           received[place]?.push(Number(`${message.content}`));
           channelOf(index).ack(message);
         });
@@ -94,8 +98,8 @@ it("backlogs with an id in each key that are counted one after another are read 
   expect(await countAfterRestart()).toBeLessThan(2);
 });
 
-it("NATS does not search the stream for each of many sparse backlogs", async () => {
-  const { indexes, tap, count, drain } = await fill({ queues: 1_000, messages: 64_000 });
+it("many sparse backlogs take short turns, and NATS does not search the stream for each", async () => {
+  const { indexes, tap, turns, count, drain } = await fill({ queues: 1_000, messages: 64_000 });
   await count();
   let searches = 0;
   tap.intercept = ({ subject, command }) => {
@@ -104,6 +108,14 @@ it("NATS does not search the stream for each of many sparse backlogs", async () 
   };
   await drain(indexes);
   expect(searches).toBeLessThan(20);
+  const latest = new Map<number, number>();
+  const waits = turns.map((queue, at) => {
+    const wait = at - (latest.get(queue) ?? at);
+    latest.set(queue, at);
+    return wait;
+  });
+  const longest = waits.reduce((most, wait) => Math.max(most, wait));
+  expect(longest, "the deliveries between two of one queue").toBeLessThan(12_000);
 });
 
 it("several sparse backlogs are read without the backlog between their messages", async () => {
