@@ -3,12 +3,14 @@ import { deepStrictEqual } from "node:assert";
 import type { QueueSpec } from "../../../../core/src/ports/virtual-host.ts";
 import { Client } from "../client.ts";
 import { prepare } from "../prepare.ts";
-import type { Site } from "../site.ts";
+import { record, Site } from "../site.ts";
 import { random, sleep } from "../time.ts";
 
 const HOUR_MS = 3_600_000;
 /** By then every gateway has heard the new time, and has a lease again. */
 const NOTICED_MS = 8_000;
+/** Longer than AMQP_NATS_TIMEOUT. */
+const CLOSED_AFTER_MS = 35_000;
 
 /** Each gateway hears the stream's time. A real one polls the stream, which the model leaves out. */
 async function readStream({ gateways }: Site) {
@@ -105,6 +107,20 @@ export const CLOCK_RULES: Readonly<Record<string, () => Promise<void>>> = {
     for (let count = 0; count < 150; count++) await Promise.all([publish(client), sleep(25)]);
     await sleep(1_000);
     deepStrictEqual(consumer.held.size, 150);
+  },
+  "tenant-stays-failed: a tenant serves again after a step has ended all leases at once": async () => {
+    const site = new Site({ tenants: ["shop"] });
+    await site.start();
+    await site.start();
+    for (let step = 0; step < 3; step++) {
+      await sleep(NOTICED_MS);
+      site.nats.stepClocks(HOUR_MS, site.nats.servers);
+      await sleep(CLOSED_AFTER_MS);
+    }
+    deepStrictEqual(
+      record.lines.filter((line) => line.includes("closing the connections")),
+      [],
+    );
   },
   ...rulesFor("back", -HOUR_MS),
   ...rulesFor("forward", HOUR_MS),
