@@ -8,8 +8,6 @@ import { expect, test } from "vitest";
 import { output, root } from "../child.mjs";
 import { emptyProject, expectToInstall, expectToServe, node, npm, snapshot } from "./installations.ts";
 
-// Each test installs the build tools and builds all packages.
-
 const repository = await snapshot();
 const gitUrl = `git+${pathToFileURL(repository)}`;
 
