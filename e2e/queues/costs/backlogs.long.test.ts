@@ -110,12 +110,12 @@ it("many sparse backlogs take short turns, and NATS does not search the stream f
   expect(searches).toBeLessThan(20);
   const latest = new Map<number, number>();
   const waits = turns.map((queue, at) => {
-    const wait = at - (latest.get(queue) ?? at);
+    const wait = at - (latest.get(queue) ?? 0);
     latest.set(queue, at);
     return wait;
   });
   const longest = waits.reduce((most, wait) => Math.max(most, wait));
-  expect(longest, "the deliveries between two of one queue").toBeLessThan(12_000);
+  expect(longest, "the deliveries before the next one of a queue").toBeLessThan(12_000);
 });
 
 it("several sparse backlogs are read without the backlog between their messages", async () => {

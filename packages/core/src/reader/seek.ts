@@ -14,6 +14,11 @@ const MAX_SEARCHED_FILTERS = 16;
 /** The messages that a search lists. A cursor or a lane goes on from there. */
 const LIST_MESSAGES = 64;
 /**
+ * The messages that all waiting searches list together. For each, NATS passes over those of the other backlogs, and a
+ * queue gets its first message only after the searches before its own.
+ */
+const SHARED_LIST_MESSAGES = 2_048;
+/**
  * For each message that it delivers through a wildcard, NATS may visit all subjects of a block. Up to so many, that
  * costs about as much as the delivery.
  */
@@ -30,9 +35,10 @@ export function visitedSubjects({ subjects }: StreamState, filters: readonly str
 
 /**
  * Lists the next messages of a feed that has no lane, and resolves to whether another search is worth its cost.
- * `stream` must be read before the call, so that later bindings begin above its end.
+ * `stream` must be read before the call, so that later bindings begin above its end. `searches` counts those that wait
+ * or run, with this one.
  */
-export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed): Promise<boolean> {
+export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed, searches: number): Promise<boolean> {
   const { owner, position: start } = feed;
   const filters = owner.topology.filters(owner.name);
   if (!isCheapToSearch(stream, filters) || stream.mayHaveDeposedLeader === true) return false;
@@ -44,12 +50,13 @@ export async function seek(jetstream: JetStream, stream: StreamState, feed: Feed
   };
   const above = await skipEmpty();
   if (above >= stream.lastSequence) return above > start;
-  const listed = (await jetstream.list(filters, above, LIST_MESSAGES)).filter(
+  const count = Math.min(LIST_MESSAGES, Math.ceil(SHARED_LIST_MESSAGES / searches));
+  const listed = (await jetstream.list(filters, above, count)).filter(
     ({ sequence }) => sequence <= stream.lastSequence,
   );
   for (const message of listed) feed.offer(message);
   feed.moveTo(listed.at(-1)?.sequence ?? 0);
-  if (listed.length === LIST_MESSAGES) return false;
+  if (listed.length === count) return false;
   // The server that lists may lag.
   await skipEmpty();
   return feed.position - above > listed.length * DENSE_SPACING;
