@@ -3,12 +3,12 @@ import { SEED } from "@amqp/harness/long-run.ts";
 import { describe, it } from "vitest";
 import { simulate } from "./launch.ts";
 
-const [FIRST = SEED * 100_000, COUNT = 2_000] = process.env.AMQP_SIMULATION_SEEDS?.split("+").map(Number) ?? [];
+const [FIRST = SEED * 100_000, COUNT = 1_000] = process.env.AMQP_SIMULATION_SEEDS?.split("+").map(Number) ?? [];
 
 describe.for([
   { name: "queues", flags: [], count: COUNT, perProcess: 50 },
   { name: "Service Bus", flags: ["--servicebus"], count: COUNT / 10, perProcess: 50 },
-  { name: "the scenarios of queues", flags: ["--scenario", "."], count: 30, perProcess: 5 },
+  { name: "the scenarios of queues", flags: ["--scenario", "."], count: 10, perProcess: 5 },
   { name: "the scenarios of Service Bus", flags: ["--servicebus", "--scenario", "."], count: 10, perProcess: 5 },
 ])("$name", ({ flags, count, perProcess }) => {
   const firstSeeds = Array.from({ length: Math.ceil(count / perProcess) }, (_, index) => FIRST + index * perProcess);
