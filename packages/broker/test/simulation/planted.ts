@@ -84,6 +84,7 @@ export const PLANTED: Readonly<Record<string, readonly Patch[]>> = {
   "filter-restored": [["reader/stream-reader.ts", " || position < this.#unfilteredUpTo", ""]],
   "filter-joined": [["reader/lane.ts", "this.#filteredUpTo = message.sequence", "undefined"]],
   "standby-late": [["reader/standby.ts", " || feed.position < this.#above", ""]],
+  "standby-outgrown": [["reader/standby.ts", "if (above <= this.#position) this.#end", "if (false) this.#end"]],
   "tenant-stays-failed": [["host/gateway-events.ts", "if (gateway.id === id && gateway.lease.held()) ", ""]],
   "range-lost": [["reader/reader-storage.ts", "level.passed(message.sequence - 1)", "undefined"]],
 };

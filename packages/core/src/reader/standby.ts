@@ -24,7 +24,7 @@ interface List {
 export class Standby {
   /** The lists cover the sequences above the first, up to the second. */
   readonly #above: number;
-  readonly #end: number;
+  #end: number;
   readonly #topology: Topology;
   readonly #lists: Map<string, List> = new Map();
   readonly #index: FeedIndex = new FeedIndex();
@@ -52,8 +52,12 @@ export class Standby {
     return this.#lists.values().reduce((sum, { feed }) => sum + feed.sequences.runs, 0);
   }
 
-  /** How many of the sequences above `above`, up to `end`, the lists are not going to cover. */
-  unlistedBetween(above: number, end: number): number {
+  /**
+   * A lane is going to read the sequences above `above`, up to `end`. The lists follow it if it joins on to them, as
+   * while the backlog still grows. Returns how many of those sequences they are not going to cover.
+   */
+  follow(above: number, end: number): number {
+    if (above <= this.#position) this.#end = Math.max(this.#end, end);
     return Math.max(0, this.#above - above) + Math.max(0, end - Math.max(above, this.#end));
   }
 

@@ -110,6 +110,35 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     deepStrictEqual([await counter.count("work"), await counter.count("unread")], [20, 40]);
   },
 
+  "standby-outgrown: queues that are counted one by one while their backlog grows read its start once": async () => {
+    setLimit("reader/stream-reader.ts NEAR_SEQUENCES", 0);
+    setLimit("reader/stream-reader.ts STANDBY_COST_MESSAGES", 0);
+    setLimit("reader/stream-reader.ts MAX_IDLE_TICKS", 0);
+    const { site, client, connect, publish, restartAll } = await prepare();
+    const queues = ["a", "b", "c", "d"];
+    for (const queue of queues) {
+      await client.declare(queue, {});
+      await client.bind(queue, "key");
+    }
+    for (let count = 0; count < 20; count++) await publish(client);
+    await restartAll();
+    const counter = connect();
+    const { nats } = site;
+    const newConsumer = nats.newConsumer.bind(nats);
+    let fromStart = 0;
+    nats.newConsumer = (spec) => {
+      if (spec.queue === "$cursor" && spec.startsAbove < 20) fromStart++;
+      return newConsumer(spec);
+    };
+    for (const [round, queue] of queues.entries()) {
+      deepStrictEqual(await counter.count(queue), 20 + 10 * round);
+      for (let count = 0; count < 10; count++) await publish(counter);
+      // The lane closes.
+      await sleep(1_100);
+    }
+    deepStrictEqual(fromStart, 1);
+  },
+
   "a lane with too many filters reads whole exchanges, and so no checkpoints": async () => {
     setLimit("reader/stream-reader.ts MAX_LANE_FILTERS", 2);
     const { site, client, received } = await filterLane(["one", "other"]);
