@@ -46,7 +46,7 @@ async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES,
     if (queues + ballast >= 1_000) await channelOf(0).waitForConfirms();
   }
   await channelOf(0).waitForConfirms();
-  /** The queue of each delivery. */
+  /** The queue of each consumer that has started, and of each delivery. */
   const turns: number[] = [];
   return {
     indexes,
@@ -65,13 +65,15 @@ async function fill({ queues, hasIds = false, gateways = 1, messages = MESSAGES,
     async drain(some: readonly number[]) {
       tap.receivedBytes = 0;
       const received = some.map((): number[] => []);
-      const start = (index: number, place: number) =>
-        channelOf(index).consume(`q${index}`, (message) => {
+      const start = async (index: number, place: number) => {
+        await channelOf(index).consume(`q${index}`, (message) => {
           if (message === null) return;
           turns.push(index);
           received[place]?.push(Number(`${message.content}`));
           channelOf(index).ack(message);
         });
+        turns.push(index);
+      };
       await Promise.all(some.map(start));
       await until(() => received.every(({ length }) => length >= numbers.length));
       expect(received).toEqual(some.map(() => numbers));
@@ -110,7 +112,7 @@ it("many sparse backlogs take short turns, and NATS does not search the stream f
   expect(searches).toBeLessThan(20);
   const latest = new Map<number, number>();
   const waits = turns.map((queue, at) => {
-    const wait = at - (latest.get(queue) ?? 0);
+    const wait = at - (latest.get(queue) ?? at);
     latest.set(queue, at);
     return wait;
   });
