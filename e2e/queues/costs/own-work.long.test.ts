@@ -114,9 +114,13 @@ it("counts, redeclare, expiry and delete work without a spare consumer", async (
 it("a requeued backlog survives a trim without being requeued again", async () => {
   await declareBound(channel, "work", "work");
   await publish(channel, 12_000, () => "work");
+  const settlements: { verb: string; sequence: string | undefined }[] = [];
+  nats.subscribe("$JS.ACK.>", {
+    callback: (_, message) => settlements.push({ verb: message.string(), sequence: message.subject.split(".").at(-4) }),
+  });
+  await nats.flush();
   await consume(gateway.url, "work", 12_000, "requeue");
   await channel.checkQueue("work");
-  const settlements = await counter("$JS.ACK.>");
   const held: Message[] = [];
   await channel.prefetch(5_000);
   await channel.consume("work", (message) => message !== null && held.push(message));
@@ -128,8 +132,13 @@ it("a requeued backlog survives a trim without being requeued again", async () =
   await until(() => held.length === 12_000);
   channel.ackAll();
   await expect.poll(stored).toBe(0);
+  await nats.flush();
+  // NAKs wait for room in `NakWindow`, so some of the first ones follow the trim.
+  const requeued = settlements.filter(({ verb }) => verb === "-NAK").map(({ sequence }) => sequence);
+  expect(requeued.length).toBeGreaterThan(0);
+  expect(requeued.length).toBe(new Set(requeued).size);
   // Reports of progress are few.
-  expect(await settlements()).toBeLessThan(16_000);
+  expect(settlements.filter(({ verb }) => !verb.startsWith("-NAK")).length).toBeLessThan(16_000);
 });
 
 it("with ids in routing keys, one compaction starts a scan that removes all but an unread queue's messages", async () => {
