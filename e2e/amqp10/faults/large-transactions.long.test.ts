@@ -66,6 +66,6 @@ it("a transaction above an external server's limit is rolled back with the setti
   const { commit, counts } = await open({ env: { NATS_URL: (await startNats()).url } });
   expect(await commit("in", 1_000)).toEqual({ type: "accepted" });
   for (const sends of [1_001, 1_500])
-    expect(await commit("out", sends)).toMatchObject(rolledBack(/limits\.batch\.max_msgs.*1000/));
+    expect(await commit("out", sends)).toMatchObject(rolledBack(/limits\.batch\.max_msgs.*commit more often/));
   expect(await counts()).toEqual([1_000, 0]);
 });
