@@ -57,20 +57,19 @@ const REPORTED: readonly Row[] = [
   },
 ];
 
-/** Draws settings for each operation beside that background. Operations with the same settings share their gateways. */
+/** Draws a profile for each operation beside that background, and the other settings for each profile. */
 function drawRows(name: Row["background"]): Row[] {
   const background: Background = BACKGROUNDS[name];
   // The backlog of such a background would multiply with each operation of a row.
   if (background.fallsBehind) return [];
   const random = randomOf(SEED, name);
-  const pairs = Object.entries(OPERATIONS).map(([operation, { needsProfile }]) => {
-    const profile = needsProfile || background.needsProfile ? "rabbitmq" : random.pick(["hip", "rabbitmq"] as const);
-    return { operation, settings: { profile, distanceMs: random.pick([0, 5]), gateways: random.pick([1, 2]) } };
-  });
-  return [...Map.groupBy(pairs, ({ settings }) => JSON.stringify(settings))].map(([settings, group]) => ({
+  const byProfile = Map.groupBy(Object.entries(OPERATIONS), ([, { needsProfile }]) =>
+    needsProfile || background.needsProfile ? "rabbitmq" : random.pick(["hip", "rabbitmq"] as const),
+  );
+  return [...byProfile].map(([profile, operations]) => ({
     background: name,
-    settings: JSON.parse(settings),
-    operations: group.map(({ operation }) => operation),
+    settings: { profile, distanceMs: random.pick([0, 5]), gateways: random.pick([1, 2]) },
+    operations: operations.map(([operation]) => operation),
   }));
 }
 
