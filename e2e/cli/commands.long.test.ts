@@ -189,6 +189,15 @@ describe("the command line", () => {
     await connection.close();
   });
 
+  it("says that the server is silent, and not that no gateway runs", async () => {
+    const { dataDir, lines } = await startGateway();
+    const pid = Number(lines.find(({ msg }) => msg.startsWith("embedded nats-server runs"))?.pid);
+    process.kill(pid, "SIGSTOP");
+    const { code, err } = await runCommand(["topology", "--data-dir", dataDir], {});
+    process.kill(pid, "SIGCONT");
+    expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining("the NATS server at") });
+  });
+
   it.each([
     [["toplogy"], "unknown command toplogy: did you mean topology?"],
     [["queue", "prge", "x"], "unknown command prge: did you mean purge?"],
