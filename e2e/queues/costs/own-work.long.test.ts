@@ -116,7 +116,9 @@ it("a requeued backlog survives a trim without being requeued again", async () =
   await publish(channel, 12_000, () => "work");
   const settlements: { verb: string; sequence: string | undefined }[] = [];
   nats.subscribe("$JS.ACK.>", {
-    callback: (_, message) => settlements.push({ verb: message.string(), sequence: message.subject.split(".").at(-4) }),
+    callback: (_, message) => {
+      settlements.push({ verb: message.string(), sequence: message.subject.split(".").at(-4) });
+    },
   });
   await nats.flush();
   await consume(gateway.url, "work", 12_000, "requeue");

@@ -127,7 +127,7 @@ export const READER_RULES: Readonly<Record<string, () => Promise<void>>> = {
     const newConsumer = nats.newConsumer.bind(nats);
     let fromStart = 0;
     nats.newConsumer = (spec) => {
-      if (spec.queue === "$cursor" && spec.startsAbove < 20) fromStart++;
+      if (spec.queue === "$cursor" && (spec.startsAbove ?? 0) < 20) fromStart++;
       return newConsumer(spec);
     };
     for (const [round, queue] of queues.entries()) {
