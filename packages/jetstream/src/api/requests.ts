@@ -135,7 +135,16 @@ export class Requests {
   }
 
   #read<T>(verb: string, body: object | undefined, timeout: number, parse: ReplyParser<T>): Promise<T> {
-    return this.#retry(timeout, isUnavailable, this.#attempts(verb, body, parse));
+    const attempt = this.#attempts(verb, body, parse);
+    let failure: unknown;
+    return this.#retry(timeout, isUnavailable, (deadline, failures) => {
+      // The deadline may leave the last attempt only a millisecond, so its silence must not replace an earlier answer.
+      const isCutShort = failures > 0 && deadline - performance.now() < FIRST_ATTEMPT_MS;
+      return attempt(deadline, failures).catch((error: unknown) => {
+        if (!isCutShort || !isUnanswered(error)) failure = error;
+        throw failure;
+      });
+    });
   }
 
   /** The attempts of a request that is safe to repeat. Each waits longer for its answer than the one before. */
