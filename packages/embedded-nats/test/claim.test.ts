@@ -6,7 +6,7 @@ import { fake } from "@amqp/harness/fake.ts";
 import { temporaryFolder } from "@amqp/harness/owned.ts";
 import { expect, it } from "vitest";
 import { returnToOwner } from "../src/disk/ownership.ts";
-import { claimFolder, hasRunningGateway, isLockedElsewhere, isServerOf, serverNameOf } from "../src/server/claim.ts";
+import { claimFolder, hasRunningGateway, isServerOf, serverNameOf } from "../src/server/claim.ts";
 import { identityOf } from "../src/server/identity.ts";
 import { tryLock } from "../src/server/lock.ts";
 
@@ -22,7 +22,7 @@ it.for([
   try {
     if (unavailable !== undefined) skip(unavailable);
     await expect(claimFolder(folder, log)).rejects.toThrow(`in use by ${holder}`);
-    expect([hasRunningGateway(folder), isLockedElsewhere(folder)]).toEqual([false, file === "gateway.lock"]);
+    expect(hasRunningGateway(folder)).toBe(file === "gateway.lock");
   } finally {
     closeSync(fd);
   }

@@ -76,16 +76,12 @@ export async function claimFolder(folder: string, log: Logger): Promise<Claim> {
   }
 }
 
-/** Whether a gateway that this process can see has claimed the folder. */
+/** Whether a gateway has claimed the folder. One in another container shows only by its lock. */
 export function hasRunningGateway(folder: string): boolean {
   const holder = read(join(folder, GATEWAY_FILE));
-  return holder !== undefined && stillRuns(holder);
-}
-
-/** Whether a gateway holds the folder's lock, also one in another container. */
-export function isLockedElsewhere(folder: string): boolean {
   // A gateway that starts at this moment has no such file yet, and must not find the lock taken.
-  if (read(join(folder, GATEWAY_FILE)) === undefined) return false;
+  if (holder === undefined) return false;
+  if (stillRuns(holder)) return true;
   const lock = tryLock(join(folder, "gateway.lock"));
   if (lock !== undefined) closeSync(lock.fd);
   return lock === undefined;

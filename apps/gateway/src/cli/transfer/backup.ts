@@ -23,7 +23,6 @@ import {
   embeddedLogin,
   flushTree,
   hasRunningGateway,
-  isLockedElsewhere,
   RABBITMQ_MAX_PAYLOAD_BYTES,
   returnToOwner,
 } from "@amqp/embedded-nats";
@@ -149,8 +148,7 @@ async function runJob<T>(
 
 async function withServer<T>(place: Place, isRestore: boolean, use: (place: Place) => Promise<T>): Promise<T> {
   const { dataDir, logLevel } = place;
-  if (dataDir === undefined || (!isRestore && (hasRunningGateway(dataDir) || isLockedElsewhere(dataDir))))
-    return await use(place);
+  if (dataDir === undefined || (!isRestore && hasRunningGateway(dataDir))) return await use(place);
   const server = await EmbeddedServer.start({
     binary: (await findNatsServer({ dataDir, tell: printError })).path,
     port: 0,
