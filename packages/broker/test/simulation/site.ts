@@ -102,6 +102,8 @@ export class Gateway {
       log,
       lost: (error) => violate(`the topology is lost: ${error.message}`),
     };
+    // Opening the real stream reads its state, which sets its clock.
+    await jetstream.streamState();
     const root = await openVirtualHost(whole);
     this.hosts.set("/", root);
     root.health.join({

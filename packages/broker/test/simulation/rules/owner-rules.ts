@@ -402,10 +402,10 @@ export const OWNER_RULES: Readonly<Scenarios> = {
       // The new gateway starts before or after the killed one's lease has expired.
       await sleep(random.pick([500, 5_000]));
       await site.start();
-      await leader.stop();
     } finally {
       DeadGateways.prototype.flagAll = flagAll;
     }
+    await leader.stop();
     await sleep(5_000);
     deepStrictEqual(await remaining(), "0!");
   },

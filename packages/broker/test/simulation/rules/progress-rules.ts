@@ -57,7 +57,9 @@ async function scheduleForFullQueue(policy: QueuePolicy) {
     policy: { ...policy, ttl: 1_000, deadLetter: { exchange: toWord("exchange", EXCHANGE), key: "job" } },
   });
   await client.bind("work", "job");
-  for (const { link } of site.gateways) link.distanceMs = 15;
+  // A window of four stores dead letters no faster than the worker takes them, so `work` would never fill.
+  for (const { link } of site.gateways)
+    Object.assign(link, { windowMessages: random.pick([20, 4_000]), distanceMs: 15 });
   const worker = connect();
   let jobs = 0;
   await worker.consume("work", 3, (message) => {
