@@ -101,9 +101,9 @@ describe("a nats-server killed again while the gateways take new leases", () => 
         (await fleet.channel(number)).assertQueue(`q${number}-${back}`, { exclusive: true }),
       );
       await fleet.nats.restart();
-      const since = performance.now();
+      const since = ownTime();
       await Promise.all(asked);
-      times.push(performance.now() - since);
+      times.push(ownTime() - since);
     }
     // About one, also on a busy machine; a question or a leader that is waited for in vain costs 10 or 18.
     expect(Math.max(...times)).toBeLessThan(9_000);
