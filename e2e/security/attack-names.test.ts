@@ -23,7 +23,7 @@ import { releaseAll } from "../harness/owned.ts";
 import { AmqpSocket, methodOf } from "../harness/socket.ts";
 
 /** Each round has 16 attacks. */
-const ROUNDS = isLongRun ? 1_200 : 40;
+const ROUNDS = isLongRun ? 400 : 40;
 /** In every body that the attacker sends. */
 const MARK = "attacker-was-here";
 

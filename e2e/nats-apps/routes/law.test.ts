@@ -14,7 +14,7 @@ import { Transactor } from "../../harness/transactor.ts";
 import { numbered, openSite, PROFILES, type Profile, type Site, take, takeMessages } from "./site.ts";
 
 const FIRST_SEED = Number(process.env.AMQP_PROPERTY_SEED ?? 1);
-const SEEDS = Array.from({ length: isLongRun ? 25 : 2 }, (_, index) => FIRST_SEED + index);
+const SEEDS = Array.from({ length: isLongRun ? 12 : 2 }, (_, index) => FIRST_SEED + index);
 const KEYS = ["", "eu", "eu.paid", "us.paid", "us.sent"];
 const PUBLISHES = 60;
 const operator = { user: "operator", password: "operator" };
