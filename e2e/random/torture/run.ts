@@ -181,7 +181,7 @@ function times<T>(count: number, make: (n: number) => T): T[] {
 }
 
 /** What a failed run prints: every law that was broken, the first breaches of each with their history, and the seed. */
-export function report(options: TortureOptions, { history, violations }: TortureResult): string {
+export function report(options: TortureOptions, { history, violations, logs }: TortureResult): string {
   const lines: string[] = [describeSetup(drawSetup(DIMENSIONS, options)), summary(history)];
   const byLaw = Map.groupBy(violations, ({ law }) => law);
   for (const [law, all] of byLaw) {
@@ -196,7 +196,10 @@ export function report(options: TortureOptions, { history, violations }: Torture
     }
   }
   if (violations.length > 0) {
+    // A client that gets an internal error is not told its cause.
+    const bugs = logs.filter(({ text }) => text.includes("connection failed: bug")).slice(0, 3);
     lines.push(
+      ...bugs.map(({ gateway, text }) => `gateway ${gateway}: ${text}`),
       `\n${violations.length} breaches; run it again by: node e2e/random/torture/main.ts ${argumentsOf(options)}`,
     );
   }

@@ -1,4 +1,6 @@
 // A client's connection to a virtual host. It does what a front end would, and records it for the torture test's laws.
+
+import { toRefusal } from "@amqp/core/ports";
 import type * as recorded from "@amqp/harness/laws/history.ts";
 import type { LocalVirtualHost } from "../../../core/src/host/local-virtual-host.ts";
 import { Credit } from "../../../core/src/ports/credit.ts";
@@ -13,7 +15,7 @@ import type {
 import { isRefusal, type Refusal } from "../../../core/src/refusals.ts";
 import { Traffic } from "../../../core/src/traffic.ts";
 import { AckProof } from "../../../protocols/src/amqp091/channel/ack-proof.ts";
-import { EXCHANGE, type Gateway, note, reportBug, type Site } from "./site.ts";
+import { EXCHANGE, type Gateway, note, reportBug, type Site, violate } from "./site.ts";
 import { at, time } from "./time.ts";
 
 /** The connection has ended, or the broker has refused the command. */
@@ -319,7 +321,7 @@ export class Client {
           resolve(answer);
         },
         (error: Error) => {
-          reportBug(error);
+          if (toRefusal(error).name === "bug") violate(`${text} ends with an internal error: ${error}`);
           note(`${this.name} ${text} failed: ${error.message}`);
           void this.lose();
         },
