@@ -6,12 +6,12 @@ import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
 import type { Reading } from "../../../harness/laws/history.ts";
 import type { NatsClient } from "../../../harness/nats/client.ts";
 import type { Random } from "../../../harness/random.ts";
+import { PATIENCE_OF_THREE } from "../world.ts";
 
 const NAME = "native-reader";
 const BATCH = 500;
 /** Longest that it is behind, milliseconds. */
 const BEHIND = 4_000;
-const PATIENCE = 60_000;
 
 export class Reader {
   readonly #nats: NatsClient;
@@ -85,7 +85,7 @@ export class Reader {
 
 /** NATS is killed now and then. */
 export async function insistent<T>(ask: () => Promise<T>): Promise<T> {
-  for (const end = performance.now() + PATIENCE; ; await sleep(250)) {
+  for (const end = performance.now() + PATIENCE_OF_THREE; ; await sleep(250)) {
     try {
       return await ask();
     } catch (error) {
