@@ -279,6 +279,6 @@ class KvBucket implements Bucket {
   ): Promise<Written> {
     const headers = { "Nats-Expected-Last-Subject-Sequence": String(revision), ...fields };
     const writing = this.#stream.requests.publish(this.#writePrefix + key, value, { ...limits, headers });
-    return (await unless(writing, Code.wrongSequence, Code.wrongSequenceNow)) ?? "conflict";
+    return (await unless(writing, Code.wrongSequence)) ?? "conflict";
   }
 }

@@ -198,7 +198,9 @@ export class Requests {
   }
 
   #write<T>(what: string, subject: string, payload: string | Uint8Array, options: WriteOptions = {}): Promise<T> {
-    const isUndone = (error: unknown): boolean => isUnavailable(error) && !isUnanswered(error);
+    // A cluster also refuses a compare-and-set while an earlier write of that subject awaits its quorum.
+    const isUndone = (error: unknown): boolean =>
+      (isUnavailable(error) && !isUnanswered(error)) || hasCode(error, Code.wrongSequenceNow);
     return this.#retry(options.timeout ?? this.#options.writeTimeout, isUndone, (deadline) =>
       this.#parse(what, () => this.#send(subject, payload, deadline, options), readReply<T>),
     );

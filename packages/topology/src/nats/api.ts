@@ -30,7 +30,8 @@ export function streamApi(connection: NatsClient, domain: string | undefined, ti
 export function withBucketErrors<T>(send: () => Promise<T>): Promise<T> {
   return send().catch((error: unknown) => {
     if (!(error instanceof JetStreamError)) throw error;
-    if (!isUnavailable(error) && error.code !== Code.forbidden) throw new ApiError(error.code, error.message);
+    const isSilent = isUnavailable(error) || error.code === Code.forbidden || error.code === Code.wrongSequenceNow;
+    if (!isSilent) throw new ApiError(error.code, error.message);
     throw new BucketSilent(`JetStream did not answer ${error.message}`, { cause: error.cause ?? error });
   });
 }
