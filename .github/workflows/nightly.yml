@@ -13,6 +13,7 @@ jobs:
         run:
           - .ci/long gate
           - .ci/long simulation
+          - .ci/long searches
           - .ci/long torture
           - .ci/long faults
           - .ci/long clients

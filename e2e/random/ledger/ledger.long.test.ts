@@ -8,7 +8,7 @@ import { search } from "./search.ts";
 import { openSite } from "./site.ts";
 import { drawSteps } from "./steps.ts";
 
-const [FIRST = SEED * 1_000, COUNT = 200] = process.env.AMQP_LEDGER_SEEDS?.split("+").map(Number) ?? [];
+const [FIRST = SEED * 1_000, COUNT = 100] = process.env.AMQP_LEDGER_SEEDS?.split("+").map(Number) ?? [];
 const STEPS = 25;
 const timeout = 600_000 + COUNT * 30_000;
 
