@@ -6,12 +6,14 @@ import { AckPolicy, DeliverPolicy, type JsMsg } from "@nats-io/jetstream";
 import type { Reading } from "../../../harness/laws/history.ts";
 import type { NatsClient } from "../../../harness/nats/client.ts";
 import type { Random } from "../../../harness/random.ts";
-import { PATIENCE_OF_THREE } from "../world.ts";
 
 const NAME = "native-reader";
 const BATCH = 500;
 /** Longest that it is behind, milliseconds. */
 const BEHIND = 4_000;
+const PATIENCE = 60_000;
+/** A killed server loses requests, and the client's own timeout would leave no time to repeat them. */
+const ATTEMPT_TIMEOUT_MS = 10_000;
 
 export class Reader {
   readonly #nats: NatsClient;
@@ -76,7 +78,7 @@ export class Reader {
   }
 
   async #pull(): Promise<readonly JsMsg[]> {
-    const consumer = await this.#nats.stream.consumers.get(this.#nats.streamName, NAME);
+    const consumer = await insistent(() => this.#nats.stream.consumers.get(this.#nats.streamName, NAME));
     const messages: JsMsg[] = [];
     for await (const message of await consumer.fetch({ max_messages: BATCH, expires: 1_000 })) messages.push(message);
     return messages;
@@ -85,9 +87,10 @@ export class Reader {
 
 /** NATS is killed now and then. */
 export async function insistent<T>(ask: () => Promise<T>): Promise<T> {
-  for (const end = performance.now() + PATIENCE_OF_THREE; ; await sleep(250)) {
+  for (const end = performance.now() + PATIENCE; ; await sleep(250)) {
     try {
-      return await ask();
+      const silence = sleep(ATTEMPT_TIMEOUT_MS, undefined, { ref: false });
+      return await Promise.race([ask(), silence.then(() => Promise.reject(new Error("NATS does not answer")))]);
     } catch (error) {
       if (performance.now() > end) throw error;
     }
