@@ -18,7 +18,8 @@ const TO_DEAD = { deadLetter: { exchange: "", key: "dead" } };
 async function endBesideWorker(end: (client: Client) => Promise<unknown>) {
   const { site, client, connect } = await prepare({ type: "quorum", policy: TO_DEAD });
   await Promise.all(Array.from({ length: BACKLOG }, () => client.publish("", "work")));
-  for (const { link } of site.gateways) link.distanceMs = 5;
+  // The model delays single messages by up to 45 ms, which must not amount to many round trips.
+  for (const { link } of site.gateways) link.distanceMs = 25;
   const worker = connect();
   let delivered = 0;
   await worker.consume("work", PREFETCH, (message) => {
