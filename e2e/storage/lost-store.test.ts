@@ -3,6 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { channelOf, login } from "../harness/amqplib/logins.ts";
+import { freePort } from "../harness/free-ports.ts";
 import { bootGateway } from "../harness/gateways/booted.ts";
 import { type Gateway, startGateway } from "../harness/gateways/gateway.ts";
 import { app, DocumentedNats } from "../harness/nats/documented-nats.ts";
@@ -16,6 +17,9 @@ const DEFINITIONS = {
   permissions: [{ user: "ada", vhost: "/", configure: ".*", write: ".*", read: ".*" }],
   queues: [{ name: "jobs", vhost: "/", durable: true }],
 };
+
+/** Ports that no other test takes while the gateway reopens. */
+const keptPorts = async () => [`--port=${await freePort()}`, `--management-port=${await freePort()}`];
 
 async function untilLogged({ lines }: Pick<Gateway, "lines">, text: string, count: number): Promise<void> {
   await vi.waitFor(() => expect(lines.filter(({ msg }) => msg === text)).toHaveLength(count), PATIENCE);
@@ -34,7 +38,7 @@ async function replaceFirstWorker(gateway: Gateway): Promise<void> {
 
 it("the definitions are imported again, also by a replaced worker, but only into an empty store", async () => {
   const nats = await startNats();
-  const args = ["--auth=users", "--workers=2", "--management-port=0", `--definitions=${definitionsFile(DEFINITIONS)}`];
+  const args = ["--auth=users", "--workers=2", ...(await keptPorts()), `--definitions=${definitionsFile(DEFINITIONS)}`];
   const gateway = await startGateway({ env: { NATS_URL: nats.url }, args });
   onTestFinished(async () => void (await gateway.stop()));
   const http = httpOf(gateway, "ada:pw");
@@ -51,7 +55,7 @@ it("logins that stored users have made necessary stay required, also in a replac
   const env = { NATS_URL: nats.url, AMQP_LOGIN_DELAY: "0" };
   const users = [{ name: "ada", password: "pw", tags: [] }];
   await (await bootGateway({ env, args: ["--auth=users", `--definitions=${definitionsFile({ users })}`] })).stop();
-  const gateway = await startGateway({ env, args: ["--workers=2", "--management-port=0"] });
+  const gateway = await startGateway({ env, args: ["--workers=2", ...(await keptPorts())] });
   onTestFinished(async () => void (await gateway.stop()));
   await emptyStore(nats);
   await untilLogged(gateway, "the broker serves again", 2);

@@ -9,6 +9,7 @@ import { drain } from "../harness/amqplib/drain.ts";
 import { channelOf, login, publish } from "../harness/amqplib/logins.ts";
 import { readStream } from "../harness/amqplib/read-stream.ts";
 import { damageStore, snapshotStore } from "../harness/faults/storage-faults.ts";
+import { freePort } from "../harness/free-ports.ts";
 import { bootGateway } from "../harness/gateways/booted.ts";
 import { startGateway } from "../harness/gateways/gateway.ts";
 import { app, DocumentedNats } from "../harness/nats/documented-nats.ts";
@@ -213,7 +214,7 @@ it("after a rollback, a message that was acknowledged comes again flagged as red
   const nats = await startNats();
   const env = { NATS_URL: nats.url };
   const guest = { user: "guest", password: "guest" };
-  const gateway = await startGateway({ env });
+  const gateway = await startGateway({ env, args: [`--port=${await freePort()}`] });
   const before = await channelOf(await login(gateway.port, guest));
   await declare(before, "q");
   await publish(before, "x", "q", "acknowledged");

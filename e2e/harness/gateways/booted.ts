@@ -7,6 +7,7 @@ import { homedir, platform } from "node:os";
 import { BootError, boot, createLog, parseConfig } from "@amqp/gateway";
 import { expect } from "vitest";
 import { openBooks } from "../books.ts";
+import { freePort } from "../free-ports.ts";
 import { disownOrphan, ownOrphan, ownStop, removeFolder, temporaryFolder } from "../owned.ts";
 import { acceptedRisks, type Gateway, type GatewayOptions, keepWarning, LONG_LEASE, type LogLine } from "./gateway.ts";
 
@@ -23,8 +24,10 @@ export type BootOptions = Pick<GatewayOptions, "env" | "args" | "dataDir">;
  */
 export async function bootGateway(options: BootOptions = {}): Promise<BootedGateway> {
   const dataDir = options.dataDir ?? temporaryFolder("amqp-gateway");
-  const ports = ["--port", "0", "--nats-port", "0", "--ops-port", "none"];
-  const lease = FAULT_FOLDERS.test(expect.getState().testPath ?? "") ? {} : LONG_LEASE;
+  const meetsFaults = FAULT_FOLDERS.test(expect.getState().testPath ?? "");
+  // A gateway that reopens after a fault closes its port for seconds, in which the system could give it to another test.
+  const ports = ["--port", `${meetsFaults ? await freePort() : 0}`, "--nats-port", "0", "--ops-port", "none"];
+  const lease = meetsFaults ? {} : LONG_LEASE;
   const machine = {
     env: { ...process.env, ...lease, ...acceptedRisks(options), ...options.env },
     platform: platform(),
@@ -47,6 +50,8 @@ export async function bootGateway(options: BootOptions = {}): Promise<BootedGate
   for (const warning of command.config.warnings) log.warn(warning);
   openBooks();
   const gateway = await boot(command.config, log);
+  // The program would log this and exit.
+  void gateway.lost.then((err) => keepWarning({ level: "error", msg: "the gateway has ended", err }));
   const stop = async (): Promise<void> => {
     await gateway.stop();
     for (const pid of servers) disownOrphan(pid);
